@@ -133,7 +133,7 @@ export class LossTriggers {
     this.#losses = losses;
   }
 
-  /** Runs one statement with `execute`. Throws ROWCOUNT_TRIPWIRE. The caller must roll back after any error. */
+  /** Runs one statement with `execute`. Throws ROWCOUNT_TRIPWIRE, and then SQLite has undone the statement. */
   run<T>(remedy: (loss: Loss) => string, execute: () => T): T {
     try {
       return execute();

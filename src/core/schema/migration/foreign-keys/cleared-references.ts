@@ -5,6 +5,18 @@ import type { ForeignKey } from '../catalog.ts';
 import { assigns, isClearedSql, type Loss, lossText, type Writes } from './actions.ts';
 import { InterimCount } from './interim-count.ts';
 
+interface Count {
+  readonly loss: Loss;
+  readonly before: number;
+  /** Whether the migration has since set the columns, or emptied their table. */
+  isAssigned: boolean;
+  /**
+   * Whether all references were there before the first INSERT into their table, and no action can have reached it since.
+   * Then only the migration's own REPLACE can have removed any. Undefined until that INSERT.
+   */
+  isUnharmed?: boolean | undefined;
+}
+
 /**
  * Notices references that SET NULL or SET DEFAULT clears, which changes no table's row count. They are counted before
  * the first statement that can clear them, and at the end.
@@ -12,8 +24,8 @@ import { InterimCount } from './interim-count.ts';
 export class ClearedReferences {
   readonly #sql: InternalSql;
   readonly #isGuarded: (key: ForeignKey) => boolean;
-  /** By the query that counts the references. `isAssigned`: the migration has since set the columns, or emptied their table. */
-  readonly #counted = new Map<string, { loss: Loss; before: number; isAssigned: boolean }>();
+  /** By the query that counts the references. */
+  readonly #counted = new Map<string, Count>();
   readonly #seen = new WeakSet<Loss>();
   /** Version 0.4.0 took no interim counts. */
   readonly #isLenient: boolean;
@@ -45,8 +57,12 @@ export class ClearedReferences {
     }
     const change = own.length > 0 ? changeOf(wordsOf(statement)) : undefined;
     const emptied = change?.kind === 'delete' && !change.where ? change.table : undefined;
-    for (const each of this.#counted.values()) {
-      each.isAssigned ||= each.loss.key.child === emptied || assigns(own, each.loss.key);
+    for (const [query, each] of this.#counted) {
+      const { child } = each.loss.key;
+      each.isAssigned ||= child === emptied || assigns(own, each.loss.key);
+      if (inserts.includes(child))
+        each.isUnharmed ??= orSqlError(() => sql.count(query)) === each.before;
+      each.isUnharmed &&= !losses.some(({ key }) => key.child === child);
     }
     this.#interim = this.#interim.filter((each) => each.followWrite(statement, { own, inserts }));
   }
@@ -61,8 +77,8 @@ export class ClearedReferences {
 
   /** Throws ROWCOUNT_TRIPWIRE. */
   check(remedy: (loss: Loss) => string): void {
-    for (const [query, { loss, before, isAssigned }] of this.#counted) {
-      if (isAssigned) continue;
+    for (const [query, { loss, before, isAssigned, isUnharmed }] of this.#counted) {
+      if (isAssigned || isUnharmed) continue;
       // The query fails if the migration has dropped the column.
       const after = orSqlError(() => this.#sql.count(query));
       if (typeof after !== 'number' || after >= before) continue;

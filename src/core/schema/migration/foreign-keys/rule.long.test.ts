@@ -17,6 +17,8 @@ const RESEED = `${PURGE} insert into role values (2, 'visitor');`;
 const SEED = "replace into role values (3, 'visitor');";
 const REPLACE = "replace into role values (2, 'visitor');";
 const RENUMBER = 'update role set id = 3 where id = 2';
+const MERGE = 'update member set role = 1 where role = 2;';
+const DETACH = "replace into member (rowid, name, role) values (1, 'Ada', null);";
 const SAVE = 'create table saved as select * from member;';
 const PUT_BACK = 'insert into member select * from saved; drop table saved;';
 const ARCHIVE = `create table archive ${ROLE}; insert into archive select * from role; drop table role;`;
@@ -83,6 +85,9 @@ describe.each(['file', 'function'])('a %s', (form) => {
     ['set null', RESEED, losing('member'), '1-'],
     ['cascade on update set null', RENUMBER, {}, 'ROWCOUNT_TRIPWIRE'],
     ['cascade on update set null', `delete from role where 0; ${RENUMBER}`, LENIENT, '1-'],
+    ['set null', SEED + DETACH, {}, '-2'],
+    ['set null', REPLACE + DETACH, {}, 'ROWCOUNT_TRIPWIRE'],
+    ['set null', SEED + DETACH + REPLACE, {}, 'ROWCOUNT_TRIPWIRE'],
     ['set null', OFF + RESEED, {}, '12'],
     ['set null', OFF + PURGE, losing('*'), 'FK_VIOLATION'],
     ['set null', `drop table role; create table role ${ROLE}`, losing('role'), '--'],
@@ -208,6 +213,51 @@ it.each([
       expect(outcome('file', firstStep(action), precaution + sql, options)).toBe(expected);
   },
 );
+
+describe.each([
+  ['cascade', 'ROWCOUNT_TRIPWIRE'],
+  ['set null', 'ROWCOUNT_TRIPWIRE'],
+  ['restrict', 'FK_VIOLATION'],
+  ['no action', 'FK_VIOLATION'],
+])('a file deletes a parent row before its references: on delete %s', (action, refusal) => {
+  const start = OFF + REBUILD + ON + PURGE;
+  const SUCCESSOR = "insert into role (name) values ('admin');";
+
+  it.each([
+    [MERGE + SUCCESSOR, '11'],
+    ["delete from member where role = 2; insert into member values ('Cy', 1)", '11'],
+    [`${SEED} create index named on role (name); update member set role = 3 where role = 2`, '13'],
+    ['update member set role = 1 where role is null', refusal],
+    [SUCCESSOR + MERGE, refusal],
+    [`${OFF + SEED} update role set name = 'x'; update role set rowid = 2 where id = 3`, refusal],
+    [`alter table role rename to rank; insert into rank values (2, 'admin')`, refusal],
+    [rebuildMember(), refusal],
+  ])('%s', (sql, expected) => {
+    expect(outcome('file', firstStep(action), start + sql, losing('role'))).toBe(expected);
+  });
+
+  it('tells its own orphans from older ones', () => {
+    const orphan = `${OFF} insert into member values ('Cy', 9)`;
+    const run = (sql: string): unknown =>
+      outcome('file', firstStep(action), start + sql, losing('role'), MEMBERS, orphan);
+    expect(run(MERGE)).toBe('119');
+    expect(run('update member set role = 1 where role = 9')).toBe(refusal);
+  });
+
+  it('must change every referring table, and fires triggers once', () => {
+    const first = firstStep(
+      action,
+      `create table post (role primary key references role on delete ${action}) without rowid;
+      insert into post values (2); create table audit (name);
+      create trigger audited before delete on role begin insert into audit values (old.name); end`,
+    );
+    const audited = 'select group_concat(name) from audit';
+    const run = (sql: string): unknown =>
+      outcome('file', first, OFF + ON + PURGE + MERGE + sql, losing('role'), audited);
+    expect(run('update post set role = 1')).toBe('guest');
+    expect(run(SUCCESSOR)).toBe(refusal);
+  });
+});
 
 it('the statements of a seed share their triggers', () => {
   const triggersFor = (statements: number): number => {

@@ -29,6 +29,7 @@ import {
   writesOf,
 } from './actions.ts';
 import { ClearedReferences } from './cleared-references.ts';
+import { DanglingReferences } from './dangling-references.ts';
 import { type Drop, FunctionDrops, NeedsActions } from './function-drops.ts';
 import { Lineage } from './lineage.ts';
 import { SavedRows } from './saved-rows.ts';
@@ -68,6 +69,7 @@ export class ForeignKeyRule {
   readonly #references: ClearedReferences;
   readonly #saved: SavedRows;
   readonly #triggers: LossTriggers;
+  readonly #dangling: DanglingReferences;
   readonly #drops: FunctionDrops;
   /** The tables that were dropped without foreign keys. */
   readonly #dropped = new Set<string>();
@@ -97,6 +99,7 @@ export class ForeignKeyRule {
     const lineage = new Lineage();
     this.#saved = new SavedRows(sql, lineage, script === undefined);
     this.#triggers = new LossTriggers(sql);
+    this.#dangling = new DanglingReferences(sql);
     this.#drops = new FunctionDrops(sql, lineage, options.actingDrops);
     if (script && !this.#beginsOn) this.#violations.watch(writingWords(script));
   }
@@ -116,6 +119,7 @@ export class ForeignKeyRule {
         (!this.#beginsOn || statements.slice(vacated).some((each) => movesRowsTo(table, each))),
     );
     const pragmas = keyPragmas[position];
+    this.#dangling.prepareFor(statement, () => this.#writesOf(statement));
     if (this.#decide(statement, pragmas.areOn === false, isRebuild && !this.#options.lenient)) {
       execute();
     } else if (this.#isTurnedOn(statement, position)) {
@@ -123,6 +127,7 @@ export class ForeignKeyRule {
       const next = statements.at(position + 1);
       if (next === undefined || !this.#isTurnedOn(next, position + 1)) this.#triggers.watch([]);
     } else this.#sql.connection.withoutForeignKeys(execute);
+    if (position === statements.length - 1) this.#dangling.check();
   };
 
   /** Call this before each statement of a function. SQLite compiles it again if the setting changes. */
@@ -253,7 +258,8 @@ export class ForeignKeyRule {
   /** Version 0.4.0 ran such a statement without any action, so none may hit a row unless `mayLoseRows` names its table. */
   #runTurnedOn(statement: string, { areDeferred }: KeyPragmas, execute: () => void): void {
     const { connection } = this.#sql;
-    const { own, added, losses } = this.#writesOf(statement);
+    const writes = this.#writesOf(statement);
+    const { own, added, losses } = writes;
     this.#triggers.watch(
       losses.filter(({ key }) => !mayLose(this.#options.mayLoseRows, key.child)),
     );
@@ -267,13 +273,17 @@ export class ForeignKeyRule {
     try {
       connection.execute(`PRAGMA defer_foreign_keys = ${areDeferred ? 'ON' : 'OFF'}`);
       this.#triggers.run((loss) => `${bothReadings(loss)}. ${LENIENT_REMEDY}`, execute);
-      // This makes SQLite forget deferred violations. It would not notice if an unenforced statement resolved them.
-      connection.execute('PRAGMA defer_foreign_keys = OFF');
     } catch (error) {
-      throw withRemedy(error);
+      const refusal = refusalByKey(error);
+      if (refusal === undefined || connection.autocommit) throw error;
+      this.#dangling.postpone(refusal, writes);
+      this.#triggers.watch([]);
+      connection.withoutForeignKeys(execute);
     } finally {
       connection.setForeignKeys(0);
     }
+    // This makes SQLite forget deferred violations. It would not notice if an unenforced statement resolved them.
+    connection.execute('PRAGMA defer_foreign_keys = OFF');
   }
 
   /** Whether it is a loss if an action clears references of this key. */
@@ -327,12 +337,13 @@ function bothReadings(loss: Loss): string {
   return `${ifIntended(loss)}; to keep them, ${TURN_OFF}`;
 }
 
-/** Explains SQLite's refusal to delete a row that others refer to. */
-function withRemedy(error: unknown): unknown {
-  if (!(error instanceof QuorateError)) return error;
+/** Returns the error with its remedy if a key's action or constraint has stopped a statement; otherwise undefined. */
+function refusalByKey(error: unknown): QuorateError | undefined {
+  if (!(error instanceof QuorateError)) return undefined;
+  if (error.code === 'ROWCOUNT_TRIPWIRE') return error;
   const { message, statementIndex } = error;
   // The code does not tell RESTRICT from a trigger's RAISE.
-  if (!message.includes('FOREIGN KEY constraint failed')) return error;
+  if (!message.includes('FOREIGN KEY constraint failed')) return undefined;
   const why = `${message}. Change the referring rows first, or ${TURN_OFF}. ${LENIENT_REMEDY}`;
   return new QuorateError('FK_VIOLATION', why, { statementIndex, cause: error });
 }
