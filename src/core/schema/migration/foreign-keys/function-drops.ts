@@ -13,8 +13,8 @@ export interface Drop {
   readonly id: number;
   /** Whether it runs with its ON DELETE actions, although the function has saved the table's rows. */
   readonly acts: boolean;
-  /** If it acts: the saved referring tables into which the function has inserted since, and from where. */
-  readonly refills: Map<string, 'copy' | 'variables'>;
+  /** If it acts: the saved referring tables that the function has refilled, with an INSERT from their copy or perhaps otherwise. */
+  readonly refills: Map<string, 'copy' | 'perhaps'>;
 }
 
 /** Thrown if a migration turns out to rely on the ON DELETE actions of `drops`. A function then runs again. */

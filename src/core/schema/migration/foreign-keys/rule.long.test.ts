@@ -368,6 +368,39 @@ it.each([
   },
 );
 
+it.each([
+  'create table copy as select * from saved; insert into member select * from copy',
+  'alter table saved rename to copy; insert into member select * from copy',
+  "select * from saved; insert into member values ('Ada', 1), ('Bob', 2)",
+  `delete from member where role is null; ${PUT_BACK}`,
+])('a function doubles no rows that it puts back by a detour: %s', (sql) => {
+  expect(outcome('function', firstStep('cascade'), SAVE + REBUILD + sql)).toBe('12');
+});
+
+it.each(['file', 'function'])('a %s doubles no rows in a renamed table', (form) => {
+  const sql = `${SAVE + REBUILD} alter table member rename to person; insert into person select * from saved`;
+  expect(outcome(form, firstStep('cascade'), sql)).toBe('MIGRATION_FAILED');
+});
+
+it('a function that restores references after a rebuild finds them cleared', () => {
+  const run = (sql: string, options = {}): unknown =>
+    outcome('function', firstStep('set null'), SAVE + sql, options);
+  const restore = (value: string, condition: string): string =>
+    `update member set role = ${value} from saved where saved.name = member.name and ${condition}`;
+  const swap =
+    REBUILD.replace('*', '3 - id, name') + restore('3 - saved.role', 'member.role is null');
+  expect(run(swap)).toBe('21');
+  const all =
+    'update member set role = (select role from saved where name = member.name and role = 1)';
+  expect(run(REBUILD + all)).toBe('1-');
+  const some = restore('saved.role', 'saved.role = 1');
+  expect(run(REBUILD + some, losing('*'))).toBe('MIGRATION_FAILED');
+  expect(run(OFF + REBUILD + some)).toBe('12');
+  const omitting = REBUILD.replace('from role', 'from role where id = 1');
+  expect(run(omitting + some, losing('role', 'member'))).toBe('1-');
+  expect(run(REBUILD + MERGE)).toBe('11');
+});
+
 it('a function puts some rows back with OR IGNORE', () => {
   const first = firstStep('cascade', 'create unique index one on member (name)');
   const sql = `${SAVE + REBUILD} insert or ignore into member select * from saved where role = 1`;

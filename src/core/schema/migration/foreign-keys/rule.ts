@@ -227,6 +227,10 @@ export class ForeignKeyRule {
       isFunction && mayPutBack && !this.#options.mayRerun ? { ...found, acts: true } : found;
     if (isFunction) this.#drops.watch(drop, losses);
     for (const child of emptied) this.#saved.keep(child, drop);
+    for (const { key, event, action } of isFunction ? losses : []) {
+      if (event === 'DELETE' && action !== 'CASCADE' && key.child !== table)
+        this.#saved.keepReferences(key, drop);
+    }
     return !drop.acts && keys.length > 0;
   }
 

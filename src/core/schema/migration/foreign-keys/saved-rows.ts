@@ -1,5 +1,6 @@
 import { QuorateError } from '../../../../common/base/index.ts';
 import {
+  type ChangeOf,
   changeOf,
   find,
   foldCase,
@@ -8,11 +9,13 @@ import {
   type Word,
   wordsOf,
 } from '../../../../common/sql/index.ts';
-import { ACTION, type InternalSql } from '../../../engine/index.ts';
+import { ACTION, type AuthorizerRequest, type InternalSql } from '../../../engine/index.ts';
+import type { ForeignKey } from '../catalog.ts';
 import { accessRequests } from '../judgement/compile.ts';
 import { LENIENT_REMEDY } from '../query.ts';
+import { assigns, readsKey } from './actions.ts';
 import { type Drop, NeedsActions } from './function-drops.ts';
-import type { Lineage } from './lineage.ts';
+import type { Lineage, Rows } from './lineage.ts';
 
 /** Stands for the variables of a function, among the tables that hold saved rows. */
 const VARIABLES = Symbol('variables');
@@ -36,7 +39,11 @@ export class SavedRows {
   readonly #isFunction: boolean;
   readonly #holders = new Map<string, Set<Holder>>();
   /** The saved tables whose rows a DROP has kept, or has deleted if it `acts`. */
-  readonly #kept = new Map<string, { drop: Drop; holders: ReadonlySet<Holder> }>();
+  readonly #kept = new Map<string, { drop: Drop; rows: Rows; holders: Set<Holder> }>();
+  /** The same for the references that a function's DROP has kept or cleared. */
+  readonly #references = new Set<{ drop: Drop; rows: Rows; key: ForeignKey }>();
+  /** The DROPs that have kept references which the function then sets from saved values. */
+  readonly #restored = new Set<Drop>();
   /** The table into which the latest statements have put saved rows, and its number of rows before them. */
   #refilled: { table: string; drop: Drop; rows: number } | undefined;
   #doubled: { table: string; drop: Drop } | undefined;
@@ -56,7 +63,13 @@ export class SavedRows {
   /** Notes that the migration may expect a DROP to cascade to `table`. */
   keep(table: string, drop: Drop): void {
     const holders = this.#holders.get(table);
-    if (holders !== undefined) this.#kept.set(table, { drop, holders: new Set(holders) });
+    if (holders === undefined) return;
+    this.#kept.set(table, { drop, rows: this.#lineage.of(table), holders: new Set(holders) });
+  }
+
+  /** Notes that a function may expect a DROP to clear the references of `key`. */
+  keepReferences(key: ForeignKey, drop: Drop): void {
+    if (this.has(key.child)) this.#references.add({ drop, rows: this.#lineage.of(key.child), key });
   }
 
   /** Call this before each statement. */
@@ -74,25 +87,35 @@ export class SavedRows {
       case 'other':
         if (this.#isFunction) this.#save(sources, VARIABLES);
         break;
+      case 'update':
+        this.#watchRestore(statement, change);
+        break;
       case 'delete':
-        this.#kept.delete(change.table);
+        // A DELETE of some rows may or may not make room for the saved ones.
+        if (change.where && this.#isFunction) this.#kept.get(change.table)?.holders.clear();
+        else this.#kept.delete(change.table);
         break;
       case 'rename-table':
       case 'drop-table': {
         const holders = this.#holders.get(change.table);
         if (holders && change.kind === 'rename-table') this.#holders.set(change.to, holders);
         this.#holders.delete(change.table);
+        const kept = this.#kept.get(change.table);
+        if (kept && change.kind === 'rename-table') this.#kept.set(change.to, kept);
         // If the kept rows were copied since, they return with a rebuild of their own table.
-        const earlier = this.#kept.get(change.table)?.holders;
-        if (holders?.size === earlier?.size) this.#kept.delete(change.table);
+        if (holders?.size === kept?.holders.size) this.#kept.delete(change.table);
       }
     }
   }
 
-  /** Throws NeedsActions if saved rows were added to those that a DROP has kept. */
+  /** Throws NeedsActions if saved rows or references were put back among those that a DROP has kept. */
   check(): void {
     this.#watchRefill(undefined, []);
     if (this.#doubled) throw new NeedsActions(whyDoubled(this.#doubled), [this.#doubled.drop]);
+    if (this.#restored.size > 0)
+      throw new NeedsActions('the function restores references after a rebuild', [
+        ...this.#restored,
+      ]);
   }
 
   /** The DROP whose kept rows may have made the function fail. */
@@ -119,7 +142,7 @@ export class SavedRows {
   #watchRefill(table: string | undefined, sources: readonly string[]): void {
     const kept = table === undefined ? undefined : this.#kept.get(table);
     const isCopy = sources.some((each) => kept?.holders.has(each));
-    const refills = isCopy || kept?.holders.has(VARIABLES);
+    const refills = isCopy || (kept !== undefined && this.#mayUse(kept.rows, sources));
     const last = this.#refilled;
     if (refills && last?.table === table) return;
     if (last && last.rows > 0 && this.#count(last.table) > last.rows) this.#doubled ??= last;
@@ -127,13 +150,34 @@ export class SavedRows {
     if (!refills || table === undefined || kept === undefined) return;
     const { drop } = kept;
     if (drop.acts) {
-      if (isCopy || !drop.refills.has(table))
-        drop.refills.set(table, isCopy ? 'copy' : 'variables');
+      if (isCopy || !drop.refills.has(table)) drop.refills.set(table, isCopy ? 'copy' : 'perhaps');
       return;
     }
     this.#refilled = { table, drop, rows: this.#count(table) };
     // With OR IGNORE nothing is doubled, but the kept rows would hide what the function has left out or changed.
     if (this.#isFunction && isCopy && this.#refilled.rows > 0) this.#doubled ??= this.#refilled;
+  }
+
+  /** Notices an UPDATE that restores references. It may rely on finding them cleared, as with WHERE role IS NULL. */
+  #watchRestore(statement: string, { table, where }: ChangeOf<'update'>): void {
+    for (const each of this.#references) {
+      const { drop, rows, key } = each;
+      if (key.child !== table) continue;
+      const requests = accessRequests(this.#sql.connection, statement);
+      const sources = tablesRead(requests).filter((source) => source !== table);
+      if (!assigns(requests, key) || !this.#mayUse(rows, sources)) continue;
+      this.#references.delete(each);
+      // An UPDATE that overwrites all references without reading them has the same result either way.
+      const mayDiffer = where || readsKey(requests, key);
+      if (!drop.acts && mayDiffer) this.#restored.add(drop);
+      if (drop.acts && !drop.refills.has(table)) drop.refills.set(table, 'perhaps');
+    }
+  }
+
+  /** Whether a function's statement may have values of `rows`, from its variables or through other tables. */
+  #mayUse(rows: Rows, sources: readonly string[]): boolean {
+    if (!this.#isFunction) return false;
+    return rows.isQueried || sources.some((each) => this.#lineage.of(each).sources.has(rows));
   }
 
   #count(table: string): number {
@@ -143,13 +187,17 @@ export class SavedRows {
   /** Returns the tables whose values a statement selects. */
   #sourcesOf(statement: string, words: readonly Word[]): string[] {
     if (find(words, ['select']) < 0) return [];
-    const read = accessRequests(this.#sql.connection, statement).flatMap(
-      ({ action, first = '', second }) => (action === ACTION.READ && second ? foldCase(first) : []),
-    );
+    const read = tablesRead(accessRequests(this.#sql.connection, statement));
     // The authorizer misses what `INSERT … SELECT * FROM` copies as a whole.
     const all = find(words, ['*', 'from']);
     return [...new Set(all < 0 ? read : [...read, nameAt(words, all + 2).name])];
   }
+}
+
+function tablesRead(requests: readonly AuthorizerRequest[]): string[] {
+  return requests.flatMap(({ action, first = '', second }) =>
+    action === ACTION.READ && second ? foldCase(first) : [],
+  );
 }
 
 function whyDoubled({ table, drop }: { table: string; drop: Drop }): string {
