@@ -139,6 +139,7 @@ test.each([
 test.each([
   ['a file is archived late after clocks were far ahead (WHEN)', 9_700_326],
   ['two abandoned lines give way to four scheduled backups (TIDY)', 9_700_343],
+  ['a snapshot follows a recovery before the next backup (LINE)', 9_700_487],
 ])(
   'a recorded seed: %s',
   async (_, seed) => {

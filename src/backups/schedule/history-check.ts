@@ -56,6 +56,8 @@ export class HistoryCheck {
   #foreign: string | undefined;
   /** The line that has been shown to hold this history since the node's start, and so since any revert of its disk. */
   #proven: string | undefined;
+  /** The node knows the index of a recovery only until its next snapshot, which may precede the next backup. */
+  #recoveredAt = 0;
   #isChecked = false;
   readonly #otherReports: OtherReports;
 
@@ -214,12 +216,11 @@ export class HistoryCheck {
 
   async #judgeEnd(folder: NamedFolder, signal: AbortSignal): Promise<Verdict> {
     const end = endOf(folder);
-    const {
-      applied,
-      checksums,
-      archived,
-      recoveredAt = 0,
-    } = await unlessAborted(this.#context.node.logEvidence(end), signal);
+    const { applied, checksums, archived, recoveredAt } = await unlessAborted(
+      this.#context.node.logEvidence(end),
+      signal,
+    );
+    this.#recoveredAt = recoveredAt ?? this.#recoveredAt;
     const equal = await this.#compare(folder, checksums, signal);
     if (equal === 'different') return 'foreign';
     const lastFiles = logFilesIn(folder).filter(({ last }) => last === end);
@@ -228,7 +229,7 @@ export class HistoryCheck {
     if (equal.has(end) || isWrittenHere) return 'own';
     if (applied > end) {
       // A recovery skips all indexes that were in use, so no index has two meanings.
-      const isCompacted = lastFiles.length > 0 && !checksums.has(end) && recoveredAt <= end;
+      const isCompacted = lastFiles.length > 0 && !checksums.has(end) && this.#recoveredAt <= end;
       return isCompacted ? 'unproven' : 'unknown';
     }
     const isAhead =
