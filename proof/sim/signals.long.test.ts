@@ -67,3 +67,12 @@ test.each([
   await runSeed({ ...platform, seed, hours: 0.01, profileName: 'spares', trace });
   expect(lines.join('\n')).toMatch(/(\S+) is cut off until it is a spare.*split-followers \1/s);
 });
+
+test('a spare that reached only the leader reports its broken link once it is a voter', async () => {
+  const lines: string[] = [];
+  const trace = (line: string): number => lines.push(line);
+  await runSeed({ ...platform, seed: 9801084, hours: 0.01, profileName: 'spares', trace });
+  expect(lines.join('\n')).toMatch(
+    /vanished-host.*split-followers.*3 of 3 voters are healthy\. The cluster CANNOT survive/s,
+  );
+});

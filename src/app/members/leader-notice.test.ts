@@ -9,7 +9,12 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-const NODE = { listedAsSpare() {}, spareReachedLeader() {}, spareLostLeader() {} };
+const NODE = {
+  listedAsSpare() {},
+  spareMissed() {},
+  spareReachedLeader() {},
+  spareLostLeader() {},
+};
 const MEMBERS = [1n, 3n].map((id) => ({ id, address: `n${id}:1`, role: 'voter' }) as const);
 const LEADER = { id: 1n, address: 'n1:1' };
 

@@ -31,7 +31,10 @@ export interface LeaderNoticeOptions {
   /** Asks the nodes at these addresses for their status, and then all members that those nodes list. */
   askMembers(addresses: readonly string[]): Promise<ClusterReplies>;
   /** Is told what a spare finds out. A spare has to ask for its role, because leaders send nothing to spares. */
-  readonly node: Pick<Node, 'listedAsSpare' | 'spareReachedLeader' | 'spareLostLeader'>;
+  readonly node: Pick<
+    Node,
+    'listedAsSpare' | 'spareMissed' | 'spareReachedLeader' | 'spareLostLeader'
+  >;
   /** Records where a different cluster answers, so that `quorate status` asks there too. */
   otherClusters(addresses: readonly string[] | undefined): void;
 }
@@ -88,9 +91,12 @@ export class LeaderNotice {
     const isPromotionDue =
       isEarly && leader?.state !== undefined && hasRoleFor(leader.state, status);
     if (isSpare !== undefined) node.listedAsSpare(isSpare ? index : undefined, isPromotionDue);
+    // The leader's status is enough, since a spare that misses several voters may see no majority.
+    if (isSpare && (canRead || leader?.state !== undefined))
+      node.spareMissed(missedFollowers(asked));
     if (canRead) {
       this.#reachedLeader = leader?.id;
-      node.spareReachedLeader(missedFollowers(asked));
+      node.spareReachedLeader();
     } else if (
       leader !== undefined &&
       leader.state === undefined &&
