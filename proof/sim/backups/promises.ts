@@ -11,6 +11,8 @@ import type { Restored } from './tools.ts';
 const LAG_MAX_MS = 30_000;
 /** A member updates its status once a second. */
 const TICKS_MS = 2_500;
+/** Finds the backup and the recommended time in the error about a gap. */
+const GAP_REMEDY = /the backup (\S+) has a gap .*? --at (\S+Z)/;
 
 export interface AcknowledgedWrite {
   readonly id: number;
@@ -149,6 +151,9 @@ export class BackupPromises {
     this.restores++;
     const restored = await this.restore().catch((error) => {
       if (before === undefined) return undefined;
+      // If somebody has deleted the last log file, only the next one reveals the gap. The remedy must then lose nothing.
+      const [, folder = '', at = ''] = GAP_REMEDY.exec(messageOf(error)) ?? [];
+      if (this.damaged.get(folder)?.startsWith('log-')) return this.restore(Date.parse(at));
       throw new Violation('KEPT', `a restore is no longer possible: ${messageOf(error)}`);
     });
     const ids = restored?.ids;
