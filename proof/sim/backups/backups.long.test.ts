@@ -140,6 +140,8 @@ test.each([
   ['a file is archived late after clocks were far ahead (WHEN)', 9_700_326],
   ['two abandoned lines give way to four scheduled backups (TIDY)', 9_700_343],
   ['a snapshot follows a recovery before the next backup (LINE)', 9_700_487],
+  ['the next log file reveals that the only one was deleted (KEPT)', 9_700_596],
+  ['old backups are removed while a member with a slow clock uploads one (KEPT)', 9_700_618],
 ])(
   'a recorded seed: %s',
   async (_, seed) => {

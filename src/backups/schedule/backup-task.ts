@@ -487,6 +487,7 @@ export class BackupTask {
       return pauseMs;
     }
     const name = backupName(made);
+    this.#retention.noteMade(name, line.folders);
     // Copy any Raft entries that the previous backup lacks, so that every moment up to the new one can be restored.
     if (last !== undefined && line.isContinued) {
       await this.#log?.complete(last.name, made.index, closing).catch(() => undefined);

@@ -78,6 +78,16 @@ test('KEPT: a backup stays while its log reaches further than that of the newest
   expect(destination.indexes).toEqual([10]);
 });
 
+test('KEPT: a later backup or upload stays although a slow clock has dated it earlier', async () => {
+  const destination = new Destination();
+  const newest = destination.add(10);
+  destination.add(20, { time: 1_000 });
+  const upload = destination.add(30, { time: 2_000 });
+  destination.filesOf(upload).set(UPLOAD_PLAN, manifestText(upload)).delete(MANIFEST);
+  await removeOld(destination, newest, 1);
+  expect(destination.indexes).toEqual([10, 20, 30]);
+});
+
 test('KEPT: an interrupted upload keeps its log while that continues the newest backup', async () => {
   const destination = new Destination();
   const [newest, upload] = [destination.add(1), destination.add(10)];

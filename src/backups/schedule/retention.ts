@@ -44,6 +44,8 @@ export class Retention {
   readonly #context: BackupContext;
   /** The last attempt: after which backup it was made, whether it has removed everything, and what went wrong. */
   #attempt = { name: '', isDone: false, problem: '', retryAt: 0 };
+  /** The last backup that this process has made, and the names of the folders that existed before it began. */
+  #made: { readonly name: string; readonly preceding: readonly string[] } | undefined;
 
   constructor(context: BackupContext) {
     this.#context = context;
@@ -52,6 +54,11 @@ export class Retention {
   /** Message for the operator while the backup `name` is the newest; '' = no problem. */
   problemAfter(name: string): string {
     return this.#attempt.name === name ? this.#attempt.problem : '';
+  }
+
+  /** Call this when this member has made the backup `name`, with the folders that it had listed beforehand. */
+  noteMade(name: string, folders: readonly BackupFolder[]): void {
+    this.#made = { name, preceding: folders.map((folder) => folder.name) };
   }
 
   /** Makes an attempt if one is due. `name` is the newest backup. Never fails. */
@@ -64,8 +71,9 @@ export class Retention {
     try {
       // The backup is not there if the destination has changed. The log supervisor then asks for a new one.
       const newest = await findManifest(storage, name, signal);
+      const preceding = this.#made?.name === name ? this.#made.preceding : [];
       const { kept = [], isDone = true } = newest
-        ? await removeOld(storage, newest, schedule.keep ?? DEFAULT_KEEP, signal)
+        ? await removeOld(storage, newest, schedule.keep ?? DEFAULT_KEEP, signal, preceding)
         : {};
       const isMixed = storage.encryptionKey === undefined && kept.some(isEncryptedBackup);
       outcome = { isDone, problem: isMixed ? UNENCRYPTED : '' };
@@ -81,13 +89,15 @@ export class Retention {
 /**
  * Removes a cluster's oldest backups so that `keep` intact ones remain, and the remains of interrupted ones. It does so
  * only if the destination lists `newest` with all its files; otherwise it throws BACKUP_DAMAGED. It never removes
- * `newest`, a later backup, backups of other clusters, or files that Quorate has not written.
+ * `newest`, a later backup, backups of other clusters, or files that Quorate has not written. `preceding` names the
+ * folders that are known to have existed before `newest` was begun.
  */
 export async function removeOld(
   storage: RetainingStorage,
   newest: Manifest,
   keep: number,
   signal?: AbortSignal,
+  preceding: readonly string[] = [],
 ): Promise<Retained> {
   const folders = await storage.folders(signal);
   const own = foldersOfCluster(folders, newest.cluster);
@@ -97,7 +107,10 @@ export async function removeOld(
     throw new QuorateError('BACKUP_DAMAGED', `the newest backup, ${name}, is not complete`);
   const older: OwnFolder[] = [];
   for (const folder of own) {
-    const isLater = folder.index > newest.index && folder.time >= newest.time;
+    // An older backup has a higher index if the log was set back. Its date is no proof, since a clock may be behind.
+    const isLater =
+      folder.index > newest.index &&
+      (folder.time >= newest.time || !preceding.includes(folder.name));
     if (folder !== replacement && !isLater) older.push(await describe(storage, folder, signal));
   }
   // Backups are ordered by their log index, since clocks may be set back.
