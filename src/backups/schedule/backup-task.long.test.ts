@@ -108,6 +108,11 @@ async function outcomeOf({
   return text;
 }
 
+/** The newest backup that the node knows of is that of another test, and may be reported as missing here first. */
+function hasBackupIn(directory: string): (report: BackupReport) => boolean {
+  return ({ last, problem }) => problem === '' && last !== '' && existsSync(join(directory, last));
+}
+
 test('nothing to save is no failure', async () => {
   let checks = 0;
   const quiet = withResolvers<string>();
@@ -146,7 +151,12 @@ test('a database deleted during a backup is left out and named', async () => {
   const storage = new DirectoryStorage(join(root, 'deleted'));
   // In a period that has no backup yet.
   await delay(1_000 - (Date.now() % 1_000));
-  const name = await outcomeOf({ storage, everyMs: 1_000, status });
+  const name = await outcomeOf({
+    storage,
+    everyMs: 1_000,
+    status,
+    isEnd: hasBackupIn(storage.url),
+  });
   const { databases, deleted } = JSON.parse(
     readFileSync(join(storage.url, name, MANIFEST), 'utf8'),
   );
@@ -185,10 +195,7 @@ test('nothing is written into the empty directory of an unmounted disk', async (
       ...(isEnd && { isEnd }),
     });
   };
-  // The newest backup that the node knows of is that of another test, and may be reported as missing here first.
-  const name = await outcome(
-    ({ last, problem }) => problem === '' && last !== '' && existsSync(join(directory, last)),
-  );
+  const name = await outcome(hasBackupIn(directory));
   expect(readdirSync(directory)).toEqual([name]);
   point = root;
   renameSync(directory, `${directory}-away`);
@@ -206,7 +213,7 @@ test('nothing is written into the empty directory of an unmounted disk', async (
 test('a replica that has differed is a backup problem until a later backup exists', async () => {
   const storage = new DirectoryStorage(join(root, 'mismatch'));
   await delay(1_000 - (Date.now() % 1_000));
-  const before = await outcomeOf({ storage, everyMs: 1_000 });
+  const before = await outcomeOf({ storage, everyMs: 1_000, isEnd: hasBackupIn(storage.url) });
   const { index } = await node.database('app').execute('create table after_mismatch (x)');
   const problems: string[] = [];
   const after = await outcomeOf({
