@@ -142,6 +142,7 @@ test.each([
   ['a snapshot follows a recovery before the next backup (LINE)', 9_700_487],
   ['the next log file reveals that the only one was deleted (KEPT)', 9_700_596],
   ['old backups are removed while a member with a slow clock uploads one (KEPT)', 9_700_618],
+  ['a backup has no log yet, and the previous manifest is damaged (SAVED)', 9_700_690],
 ])(
   'a recorded seed: %s',
   async (_, seed) => {

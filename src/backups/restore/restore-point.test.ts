@@ -9,7 +9,7 @@ import { encodeRun } from '../../core/log/index.ts';
 import { openSource } from '../storage/catalogue.ts';
 import { logFileName } from '../storage/log-files.ts';
 import { backupName, MANIFEST, type Manifest, manifestText } from '../storage/manifest.ts';
-import { findRestorePoint } from './restore-point.ts';
+import { DamagedFiles, findRestorePoint } from './restore-point.ts';
 
 test('a restore warns if the log of the newest backup is missing or left out', async () => {
   const root = mkdtempSync(join(tmpdir(), 'quorate-point-'));
@@ -78,3 +78,38 @@ test('a gap begins at the last recorded time, and the writes archived after that
   expect(await stopAt(root, 5_000)).toBe(3);
   expect(await stopAt(folder, 60_000)).toBe(4);
 });
+
+test.each([
+  ['has no log yet', true],
+  ['was made without a log', false],
+])(
+  'a backup that %s is restored although the previous manifest is damaged',
+  async (_, keepsLog) => {
+    const root = directoryForTest('point');
+    const databases = [{ name: 'app', file: 'app.sqlite', bytes: 4, sha256: '0'.repeat(64) }];
+    const common = { cluster: 'one', period: 0, node: 'n1:1', databases };
+    const [previous, newest] = [2, 50].map((index) => {
+      const manifest = {
+        ...common,
+        time: index * 1_000,
+        index,
+        ...(keepsLog && { logAfter: index }),
+      };
+      const name = backupName(manifest);
+      mkdirSync(join(root, name));
+      writeFileSync(join(root, name, 'app.sqlite'), 'text');
+      writeFileSync(join(root, name, MANIFEST), manifestText(manifest));
+      return name;
+    });
+    writeFileSync(join(root, previous, MANIFEST), '{');
+    const chosenFor = async (at?: number): Promise<string> =>
+      (await findRestorePoint(await openSource(root, undefined), at, root, undefined)).backup.folder
+        .name;
+
+    expect(await chosenFor()).toBe(newest);
+    expect(await chosenFor(60_000)).toBe(newest);
+    await expect(chosenFor(10_000)).rejects.toThrow(`${previous} cannot be used`);
+    rmSync(join(root, newest, 'app.sqlite'));
+    await expect(chosenFor()).rejects.toThrow(DamagedFiles);
+  },
+);

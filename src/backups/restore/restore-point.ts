@@ -85,7 +85,8 @@ export async function findRestorePoint(
    */
   const earlier = async (): Promise<RestorePoint | undefined> => {
     if (previous === undefined) return undefined;
-    const before = await load(previous);
+    const before = await load(previous).catch(ignore('BACKUP_DAMAGED'));
+    if (before === undefined) return undefined;
     const isWhole = missingFiles(before.folder, before.manifest).size === 0;
     const end = before.chain.at(-1)?.last ?? 0;
     if (!isWhole || end < manifest.index || (await gapIn(before))) return undefined;
