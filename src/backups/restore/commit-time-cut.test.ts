@@ -172,6 +172,14 @@ test('a file that was archived late does not pass for a clock that was set back'
   expect(await stopAt(50)).toEqual([4]);
 });
 
+test('the time of a late file is refused if a fast clock was corrected during the delay', async () => {
+  // By its own clock, no time has passed for that member, so it does not mark the run as late.
+  const stopAt = archive([...inTime(10, 900), ...stuckAt(901, 60, 30, 50, 70)], 1);
+  await expect(stopAt(60)).rejects.toThrow(/clock was wrong.*--at-index 5,/);
+  expect(await stopAt({ index: 5 })).toEqual([5]);
+  expect(await stopAt(50)).toEqual([5]);
+});
+
 test.each(PER_FILE)('a leader whose clock is behind adds no later writes (%i)', async (n) => {
   const stopAt = archive([...inTime(10, 20), ...stuckAt(20, 30, 40, 50, 60)], n);
   await expect(stopAt(45)).rejects.toThrow('--at-index 4,');

@@ -118,7 +118,9 @@ function hasStoodStill(write: Write, first: Write, manifest: Manifest): boolean 
  */
 function timeReached(included: LogPoint, last: Write | undefined, manifest: Manifest): number {
   if (last?.commitMs === undefined || last.index <= manifest.index) return included.time;
-  return last.commitMs > included.time ? earliestTime(last.run) : included.time;
+  if (last.commitMs <= included.time) return included.time;
+  // A member whose clock was set back after the commit cannot tell how late it has archived the write.
+  return last.commitMs > last.run.time + CLOCK_SKEW_MS ? 0 : earliestTime(last.run);
 }
 
 /** Messages recommend the times of backups and log files. Such a time includes that file, even if clocks differ. */
