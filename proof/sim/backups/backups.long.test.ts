@@ -138,6 +138,7 @@ test.each([
 
 test.each([
   ['a file is archived late after clocks were far ahead (WHEN)', 9_700_326],
+  ['a fast clock is corrected while the archiving member is paused (WHEN)', 9_700_689],
   ['two abandoned lines give way to four scheduled backups (TIDY)', 9_700_343],
   ['a snapshot follows a recovery before the next backup (LINE)', 9_700_487],
   ['the next log file reveals that the only one was deleted (KEPT)', 9_700_596],
