@@ -141,6 +141,8 @@ test.each([
   ['a fast clock is corrected while the archiving member is paused (WHEN)', 9_700_689],
   ['two abandoned lines give way to four scheduled backups (TIDY)', 9_700_343],
   ['a snapshot follows a recovery before the next backup (LINE)', 9_700_487],
+  ['a lone node loses power after a backup, before its next log file (LINE)', 9_700_679],
+  ['a lone node is killed in an outage that has followed its backup (LINE)', 9_700_732],
   ['the next log file reveals that the only one was deleted (KEPT)', 9_700_596],
   ['old backups are removed while a member with a slow clock uploads one (KEPT)', 9_700_618],
   ['a backup has no log yet, and the previous manifest is damaged (SAVED)', 9_700_690],

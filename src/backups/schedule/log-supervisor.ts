@@ -80,6 +80,8 @@ export class LogSupervisor {
   #current: { readonly archiver: LogArchiver; readonly manifest: Manifest } | undefined;
   /** Copies the Raft log into the backup that is still being made, if there is one. */
   #next: LogArchiver | undefined;
+  /** The last log file of that backup, which reaches the destination together with it. */
+  #staged: ArchivedFile | undefined;
   /** The newest backup as it was last listed, and when all its files were. */
   #listed: { readonly archive: Archive; readonly fullyAt: number } | undefined;
   /** The last entry that a restore would have, according to the last listing. No archiver's word counts here. */
@@ -197,8 +199,10 @@ export class LogSupervisor {
     const { storage, platform, readLog } = this.#options;
     const start = must(await unlessAborted(readLog(undefined), signal));
     const staging: LogStorage = {
-      write: (folder, file, bytes) =>
-        platform.writeLog(folder, file, encryptedBytes(bytes, storage.encryptionKey)),
+      write: async (folder, file, bytes) => {
+        await platform.writeLog(folder, file, encryptedBytes(bytes, storage.encryptionKey));
+        this.#staged = parseLogFileName(folder, file);
+      },
       // A staged file is written only once, so there are no earlier versions.
       remove: () => Promise.resolve(),
     };
@@ -217,6 +221,8 @@ export class LogSupervisor {
     const name = backupName(manifest);
     const archiver = must(this.#next);
     this.#next = undefined;
+    const staged = this.#staged;
+    if (staged !== undefined && staged.last > manifest.index) this.#options.recordArchived(staged);
     this.follow(name, true);
     this.#judged = { verdict: 'own', end: manifest.index };
     this.#confirmedAt = this.#now;
