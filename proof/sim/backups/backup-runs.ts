@@ -1,4 +1,4 @@
-import { type Random, randomBelow } from '../../../src/common/base/index.ts';
+import { LIMITS, type Random, randomBelow } from '../../../src/common/base/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { drawProfile, type FormatPlan } from '../profile/profile.ts';
 import { drawPartition } from '../world/partitions.ts';
@@ -91,11 +91,15 @@ function worldOf(options: BackupRunOptions, seed: number, nodes: number): World 
   const calm = drawProfile(streamOf(seed, 'profile'), 'calm');
   // Runs last minutes, and most of their events are heartbeats.
   const timers = { electionTimeoutMs: 3_000, heartbeatMs: 1_000 };
-  const snapshotEntries = options.keepsLog ? Number.POSITIVE_INFINITY : calm.snapshotEntries;
+  // In format 1, a transaction of several entries would make the next start compact the log.
+  const log = options.keepsLog && {
+    snapshotEntries: Number.POSITIVE_INFINITY,
+    entryPages: LIMITS.entryPages,
+  };
   return new World(
     options,
     seed,
-    { ...calm, ...timers, nodes, addresses: nodes, formats: options.formats, snapshotEntries },
+    { ...calm, ...timers, ...log, nodes, addresses: nodes, formats: options.formats },
     options.trace,
   );
 }

@@ -94,6 +94,7 @@ test('a moment is refused if a restart has lost the times of the writes around i
     'restart-in-outage',
   );
   expect(moments.slice(0, 3)).toEqual([false, false, false]);
+  expect(moments).toContain(true);
 });
 
 test('with commit times, the moments of an outage are restored exactly after a restart', async () => {
