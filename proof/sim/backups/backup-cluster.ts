@@ -251,7 +251,12 @@ export class BackupCluster {
       const whole = folders.filter(([, files]) => files.includes(MANIFEST));
       // Abandoned lines keep their backups until scheduled ones have replaced them.
       const shares = isStrict ? 1 : Math.min(2, this.lines.size);
-      if (whole.length > shares * must(this.#plan.schedule.keep)) return `${whole.length} backups`;
+      // If a backup's maker has died before the leader recorded it, nothing may be removed until the next one (KEPT).
+      const indexOf = (name = ''): number => parseBackupName(name)?.index ?? 0;
+      const recorded = Math.max(...this.members.map(({ report }) => indexOf(report?.last)));
+      const unrecorded = isStrict ? [] : whole.filter(([name]) => indexOf(name) > recorded);
+      const allowed = shares * must(this.#plan.schedule.keep) + Math.min(1, unrecorded.length);
+      if (whole.length > allowed) return `${whole.length} backups`;
       // Without its manifest, nothing shows that the copy of a deleted database is ours to remove.
       const isUnlisted = ([name, files]: (typeof folders)[number]): boolean =>
         this.promises.damaged.get(name) === MANIFEST &&

@@ -144,6 +144,7 @@ test.each([
   ['a snapshot follows a recovery before the next backup (LINE)', 9_700_487],
   ['a lone node loses power after a backup, before its next log file (LINE)', 9_700_679],
   ['a lone node is killed in an outage that has followed its backup (LINE)', 9_700_732],
+  ['a member is killed between storing a backup and recording it (TIDY)', 9_700_740],
   ['the next log file reveals that the only one was deleted (KEPT)', 9_700_596],
   ['old backups are removed while a member with a slow clock uploads one (KEPT)', 9_700_618],
   ['a backup has no log yet, and the previous manifest is damaged (SAVED)', 9_700_690],
