@@ -67,40 +67,51 @@ export class Attempt {
   }
 }
 
+/** A transaction that can run several times. */
+interface Rerunnable<T> {
+  attempt(kind: AttemptKind): Promise<T>;
+  mayRepeat(error: unknown): boolean | Promise<boolean>;
+  /** How long the application has paused in the latest attempt. */
+  pausedMs(): number | undefined;
+  /** Whether too little time is left for two more attempts. */
+  isTimeShort?(): boolean;
+}
+
 /**
  * Runs a transaction again while `mayRepeat` accepts its error: up to `retries` times after conflicts, and as often after
  * other errors. With one count, conflicts could leave no retry for a failover during the attempt under the write lock.
  */
-export async function withRetries<T>(
-  retries: number,
-  attempt: (kind: AttemptKind) => Promise<T>,
-  mayRepeat: (error: unknown) => boolean | Promise<boolean>,
-): Promise<T> {
+export async function withRetries<T>(retries: number, transaction: Rerunnable<T>): Promise<T> {
   const failures = { conflicts: 0, others: 0 };
   for (let earlier = 0; ; earlier++) {
     try {
-      return await attempt(kindOfAttempt(earlier, retries));
+      return await transaction.attempt(kindOfAttempt(earlier, retries, transaction));
     } catch (error) {
       const kind = isDraftConflict(quorateErrorOf(error) ?? {}) ? 'conflicts' : 'others';
-      if (!(failures[kind] < retries && (await mayRepeat(error)))) throw error;
+      if (!(failures[kind] < retries && (await transaction.mayRepeat(error)))) throw error;
       failures[kind]++;
     }
   }
 }
 
-/** `earlier` is the number of runs that have failed. A transaction without retries may be part of an attempt. */
-export function kindOfAttempt(earlier = 0, retries = 0): AttemptKind {
-  if (earlier < retries) return earlier < REPEATABLE_MAX ? 'repeatable' : 'ordinary';
-  return earlier > 0 ? 'last' : (Attempt.current()?.kind ?? 'ordinary');
+/** A transaction without retries of its own may be part of an attempt. */
+export function inheritedKind(): AttemptKind {
+  return Attempt.current()?.kind ?? 'ordinary';
 }
 
-/**
- * Adjusts an attempt to how long the application has paused in the one before. A transaction that pauses for a second
- * cannot end within the second that it has shown. Waits for the database do not count, or a queue for the write lock
- * would feed itself.
- */
-export function kindAfterPause(planned: AttemptKind, pausedMs = 0): AttemptKind {
-  return planned === 'repeatable' && pausedMs >= 1_000 ? 'ordinary' : planned;
+/** `earlier` is the number of runs that have failed. */
+function kindOfAttempt(
+  earlier: number,
+  retries: number,
+  transaction: Rerunnable<unknown>,
+): AttemptKind {
+  if (earlier >= retries) return earlier > 0 ? 'last' : inheritedKind();
+  // A transaction that pauses for a second cannot end within the second that it has shown. Waits for the database do not
+  // count, or a queue for the write lock would feed itself.
+  const isSlow = (transaction.pausedMs() ?? 0) >= 1_000;
+  return earlier >= REPEATABLE_MAX || isSlow || transaction.isTimeShort?.()
+    ? 'ordinary'
+    : 'repeatable';
 }
 
 /** Whether a transaction that was rolled back for this reason may succeed if it runs again. */

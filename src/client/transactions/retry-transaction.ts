@@ -1,13 +1,7 @@
 import { quorateErrorOf } from '../../common/base/index.ts';
 import { invalidArgument } from '../call-errors.ts';
 import { checkOptions } from '../options.ts';
-import {
-  Attempt,
-  type AttemptKind,
-  kindAfterPause,
-  mayRerunTransaction,
-  withRetries,
-} from './attempts.ts';
+import { Attempt, type AttemptKind, mayRerunTransaction, withRetries } from './attempts.ts';
 
 export interface RetryOptions {
   /** How many times the function may be run again. Conflicts are counted apart from other errors. Default 3. */
@@ -37,10 +31,10 @@ export async function retryTransaction<T>(
   checkOptions({ retries });
   let latest: Attempt | undefined;
   const attempt = (kind: AttemptKind): Promise<T> => {
-    latest = new Attempt(kindAfterPause(kind, latest?.pausedMs));
+    latest = new Attempt(kind);
     return latest.run(run);
   };
   const mayRepeat = (error: unknown): boolean =>
     latest?.isRolledBack === true && mayRerunTransaction(quorateErrorOf(error));
-  return await withRetries(retries, attempt, mayRepeat);
+  return await withRetries(retries, { attempt, mayRepeat, pausedMs: () => latest?.pausedMs });
 }
