@@ -47,15 +47,13 @@ export function progressColumns(
   const isJoined = ({ table, column }: TableColumn): boolean =>
     names.has(table) && (names.has('natural') || (names.has('using') && names.has(column)));
   const counted: TableColumn[] = [];
-  let found = updated.filter(
-    (each) => readsAll || isJoined(each) || dependsOn(connection, verify, each),
-  );
+  const affectsVerify = dependencyTest(connection, verify);
+  let found = updated.filter((each) => readsAll || isJoined(each) || affectsVerify(each));
   while (found.length > 0) {
     counted.push(...found);
     const isIgnored = unrelatedTo(counted, catalog, accessRequests(connection, step));
-    found = updated.filter(
-      (each) => !counted.includes(each) && dependsOn(connection, step, each, isIgnored),
-    );
+    const affectsStep = dependencyTest(connection, step, isIgnored);
+    found = updated.filter((each) => !counted.includes(each) && affectsStep(each));
   }
   const watched = new Map<string, string[]>();
   for (const { name } of written) {
@@ -86,17 +84,14 @@ function unrelatedTo(
 }
 
 /**
- * Whether a statement's program, without what `isIgnored`, changes if NULL takes the place of a column. The authorizer alone
- * reports all columns of a view as read, even those that the statement does not use.
+ * Returns a test of whether a statement's program, without what `isIgnored`, changes if NULL takes the place of a column. The
+ * authorizer alone reports all columns of a view as read, even those that the statement does not use.
  */
-function dependsOn(
+function dependencyTest(
   connection: Connection,
   statement: string,
-  { table, column }: TableColumn,
   isIgnored: AccessFilter = () => false,
-): boolean {
-  const readsColumn: AccessFilter = ({ action, first = '', second = '' }) =>
-    action === ACTION.READ && foldCase(first) === table && foldCase(second) === column;
+): (column: TableColumn) => boolean {
   const programWithout = (...filters: AccessFilter[]): unknown => {
     connection.onAccess = (request) =>
       filters.some((each) => each(request)) ? 'ignore' : undefined;
@@ -110,5 +105,10 @@ function dependsOn(
       connection.onAccess = undefined;
     }
   };
-  return programWithout(isIgnored) !== programWithout(isIgnored, readsColumn);
+  const program = programWithout(isIgnored);
+  return ({ table, column }) => {
+    const readsColumn: AccessFilter = ({ action, first = '', second = '' }) =>
+      action === ACTION.READ && foldCase(first) === table && foldCase(second) === column;
+    return programWithout(isIgnored, readsColumn) !== program;
+  };
 }

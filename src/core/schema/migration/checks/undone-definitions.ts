@@ -55,9 +55,12 @@ export function undoesDefinition(
   const isNamed = (part: string): boolean =>
     (part !== key && later.all.has(part)) ||
     own.constraints.some((name) => later.constraints.includes(name));
-  return changed
-    .filter((part) => !now.has(part) || (isTouched(part) && (!isAltered || isNamed(part))))
-    .some((part) => partsOf(object, orders.listed().get(key)).get(part) !== now.get(part));
+  const atRisk = changed.filter(
+    (part) => !now.has(part) || (isTouched(part) && (!isAltered || isNamed(part))),
+  );
+  if (atRisk.length === 0) return false;
+  const listed = partsOf(object, orders.listed().get(key));
+  return atRisk.some((part) => listed.get(part) !== now.get(part));
 }
 
 /** Returns the spelling of each column by its `columnKey`, and of the rest of the definition by `keyOf`. */
