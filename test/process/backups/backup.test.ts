@@ -107,7 +107,8 @@ test('the command line makes a backup, starts a new cluster from it, and refuses
   const backup = await quorate(['backup', ...at, file('shop.sqlite')]);
   expect(backup).toMatchObject({
     code: 0,
-    stderr: '',
+    // A busy host gets the notice.
+    stderr: expect.stringMatching(/^(quorate: waiting for an answer from \S+\n)?$/),
     stdout: expect.stringMatching(/^shop: [\d.]+ KiB in .*shop\.sqlite\n$/),
   });
   const again = await quorate(['backup', ...at, file('shop.sqlite')]);

@@ -56,13 +56,6 @@ test('every node takes every call; when the leader dies, its transaction has no 
   nodes.unshift(...nodes.splice(place, 1));
   const [{ url: first }, { url: second }, { url: third }] = nodes;
   await post(third, { requests: [execute('create table t (a)'), close] });
-  const open = await post(second, {
-    requests: [execute('begin'), execute('insert into t values (1)')],
-  });
-  expect(open.results[1].response.result.affected_row_count).toBe(1);
-  const seen = await post(first, { requests: [execute('select count(*) from t'), close] });
-  expect(seen.results[0].response.result.rows).toEqual([[{ type: 'integer', value: '0' }]]);
-
   // More than all sockets on its way can hold.
   const large = `with recursive c (i) as (values (1) union all select i + 1 from c where i < 5000)
     select zeroblob(20000) from c`;
@@ -78,7 +71,26 @@ test('every node takes every call; when the leader dies, its transaction has no 
   };
   // Before the first row another node can still give the whole answer.
   while (!text.includes('"row"') && (await readMore()));
+
+  // An idle stream expires, so nothing slow may happen between its requests.
+  const open = await post(second, {
+    requests: [execute('begin'), execute('insert into t values (1)')],
+  });
+  expect(open.results[1].response.result.affected_row_count).toBe(1);
+  const seen = await post(first, { requests: [execute('select count(*) from t'), close] });
+  expect(seen.results[0].response.result.rows).toEqual([[{ type: 'integer', value: '0' }]]);
+
   await nodes[0].node.close({ handover: false });
+  const { baton } = open;
+  const late = await post(second, { baton, requests: [execute('insert into t values (3)')] });
+  expect(late.results[0].error.code).toBe('CONNECTION_LOST');
+  // Nothing that is still sent takes effect by itself.
+  const later = await post(second, {
+    baton: late.baton,
+    requests: [execute('insert into t values (4)'), execute('commit'), close],
+  });
+  expect(later).toMatchObject({ code: 'CONNECTION_LOST' });
+
   while (await readMore());
   const entries = text.trimEnd().split('\n');
   expect(entries.length).toBeLessThan(5000);
@@ -90,15 +102,6 @@ test('every node takes every call; when the leader dies, its transaction has no 
   const written = await post(third, { requests: [execute('insert into t values (2)'), close] });
   expect(written.results[0].response.result.affected_row_count).toBe(1);
 
-  const { baton } = open;
-  const late = await post(second, { baton, requests: [execute('insert into t values (3)')] });
-  expect(late.results[0].error.code).toBe('CONNECTION_LOST');
-  // Nothing that is still sent takes effect by itself.
-  const later = await post(second, {
-    baton: late.baton,
-    requests: [execute('insert into t values (4)'), execute('commit'), close],
-  });
-  expect(later).toMatchObject({ code: 'CONNECTION_LOST' });
   const { results } = await post(second, { requests: [execute('select a from t'), close] });
   expect(results[0].response.result.rows).toEqual([[{ type: 'integer', value: '2' }]]);
 });
