@@ -83,25 +83,45 @@ test.each([
   ),
 );
 
+const FAMILY = `create table p (id integer primary key); insert into p values (1);
+  create table c (id integer primary key, p references p on delete cascade); insert into c values (1, 1)`;
+const REBUILD = `create table fresh (id integer primary key); insert into fresh select * from p;
+  drop table p; alter table fresh rename to p;`;
+
 test.each(['function', 'batch', 'script'])(
   'a migration (%s) may put saved rows back, after more rebuilds than it has attempts',
   (form) =>
     story(
       6,
       async (world) => {
-        const tables = `create table p (id integer primary key); insert into p values (1);
-      create table c (id integer primary key, p references p on delete cascade); insert into c values (1, 1)`;
-        const rebuild =
-          `create table saved as select * from c; create table fresh (id integer primary key);
-      insert into fresh select * from p; drop table p; alter table fresh rename to p; insert into c select * from saved;
-      drop table saved;`.repeat(4);
+        const rebuild = `create table saved as select * from c; ${REBUILD}
+          insert into c select * from saved; drop table saved;`.repeat(4);
         const entries = [
-          sqlMigration('1_tables', tables),
+          sqlMigration('1_tables', FAMILY),
           FORMS[form]('2_rebuild', 'breaking', rebuild),
         ];
         const app = new Deployments(world, 'app');
         expect(await app.run(entries)).toBeUndefined();
-        expect(await app.rows()).toEqual(inPlain([tables], rowsOf));
+        expect(await app.rows()).toEqual(inPlain([FAMILY], rowsOf));
+      },
+      ONE_NODE,
+    ),
+);
+
+test.each(['function', 'batch', 'script'])(
+  'a migration (%s) may generate unique referring rows again after a rebuild',
+  (form) =>
+    story(
+      7,
+      async (world) => {
+        const sql = `${REBUILD} insert into c select id, id from p`;
+        const app = new Deployments(world, 'app');
+        const entries = [
+          sqlMigration('1_tables', FAMILY),
+          FORMS[form]('2_rebuild', 'breaking', sql),
+        ];
+        expect(await app.run(entries)).toBeUndefined();
+        expect(await app.rows()).toEqual(inPlain([FAMILY], rowsOf));
       },
       ONE_NODE,
     ),

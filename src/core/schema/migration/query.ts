@@ -84,6 +84,13 @@ function invalid(problem: string, text: string): QuorateError {
   return new QuorateError('MIGRATION_INVALID', `${problem}; found: ${snippet || 'no statement'}`);
 }
 
+const REJECTIONS = new Set(['SQLITE_ERROR', 'SQLITE_CONSTRAINT', 'SQLITE_MISMATCH']);
+
+/** Whether SQLite has rejected a statement or its values, as opposed to an interruption or a limit of the node. */
+export function isRejection(error: unknown): error is QuorateError {
+  return error instanceof QuorateError && REJECTIONS.has(error.code);
+}
+
 const SNIPPET_CHARACTERS = 120;
 /** The end of the engine's message about an unknown name in double quotes. */
 const QUOTED_STRING = 'should this be a string literal in single-quotes?';

@@ -1,6 +1,6 @@
 import { quoteIdentifier } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
-import { isSqlError } from './column-uses.ts';
+import { isRejection } from '../query.ts';
 import { type NamedChange, refusal } from './refusal.ts';
 
 export function alterColumn(table: string, column: string, action: string): string {
@@ -16,6 +16,6 @@ export function asStep<T>(sql: InternalSql, change: NamedChange, run: () => T): 
   try {
     return sql.asUser(run);
   } catch (error) {
-    throw isSqlError(error) ? refusal(change, error.message) : error;
+    throw isRejection(error) ? refusal(change, error.message) : error;
   }
 }

@@ -1,4 +1,3 @@
-import { QuorateError } from '../../../../common/base/index.ts';
 import {
   CHANGE_PREFIX,
   type ColumnChange,
@@ -14,6 +13,7 @@ import {
   wordsOf,
 } from '../../../../common/sql/index.ts';
 import { type InternalSql, inSavepoint } from '../../../engine/index.ts';
+import { isRejection } from '../query.ts';
 
 /** A part of the schema that refers to a column, other than the column's own definition. */
 export interface ColumnUse {
@@ -97,14 +97,7 @@ export function rejectionOf(work: () => unknown): string | undefined {
     work();
     return undefined;
   } catch (error) {
-    if (isSqlError(error)) return error.message;
+    if (isRejection(error)) return error.message;
     throw error;
   }
 }
-
-/** Whether SQLite has rejected a statement or its values, as opposed to an interruption or a limit of the node. */
-export function isSqlError(error: unknown): error is QuorateError {
-  return error instanceof QuorateError && SQL_ERRORS.has(error.code);
-}
-
-const SQL_ERRORS = new Set(['SQLITE_ERROR', 'SQLITE_CONSTRAINT', 'SQLITE_MISMATCH']);

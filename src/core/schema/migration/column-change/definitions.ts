@@ -5,7 +5,8 @@ import {
 } from '../../../../common/migration-rules/index.ts';
 import { foldCase, quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
 import { ACTION, type InternalSql, inSavepoint } from '../../../engine/index.ts';
-import { isSqlError, tableDefinitions } from './column-uses.ts';
+import { isRejection } from '../query.ts';
+import { tableDefinitions } from './column-uses.ts';
 import { type ChangeRecord, expressionOf } from './open-change.ts';
 import { type NamedChange, REBUILD, refusal } from './refusal.ts';
 import { matchExpressions } from './sync-triggers.ts';
@@ -89,7 +90,7 @@ function createProbe(
     try {
       connection.execute(`alter table ${PROBE} add column ${quoteIdentifier(name)} ${definition}`);
     } catch (error) {
-      if (!isSqlError(error)) throw error;
+      if (!isRejection(error)) throw error;
       const why =
         `the definition of ${name} (${definition}) does not work while one release omits the column from its INSERT statements: ${error.message}. ` +
         'A default must be constant and cannot be combined with a foreign key. ' +
@@ -138,7 +139,7 @@ function checkExpressions(sql: InternalSql, change: NamedChange): void {
       try {
         connection.prepare(fromProbe(change, expressionOf(change, column)))?.release();
       } catch (error) {
-        if (!isSqlError(error)) throw error;
+        if (!isRejection(error)) throw error;
         throw refusal(change, `the expression for ${column} is not valid: ${error.message}`);
       } finally {
         connection.onAccess = undefined;

@@ -4,7 +4,8 @@ import type { InternalSql } from '../../../engine/index.ts';
 import type { Catalog } from '../catalog.ts';
 import { firingStatement } from '../checks/safety.ts';
 import { compile, whileCompiling } from '../judgement/compile.ts';
-import { type ColumnUse, columnUses, isSqlError } from './column-uses.ts';
+import { isRejection } from '../query.ts';
+import { type ColumnUse, columnUses } from './column-uses.ts';
 import { changedColumns, expressionOf, type OpenChange } from './open-change.ts';
 import { REBUILD, refusal } from './refusal.ts';
 
@@ -111,7 +112,7 @@ function constantInUniqueIndex(sql: InternalSql, change: OpenChange): string | u
     if (!isUnique || sql.count(`select ${value} is ${value}`) === 0) return undefined;
   } catch (error) {
     // An expression that does not compile without the table reads the row, so it is no constant.
-    if (isSqlError(error)) return undefined;
+    if (isRejection(error)) return undefined;
     throw error;
   }
   return `${column} is unique, so older code could no longer write NULL to more than one row once NULL is replaced by ${value}`;

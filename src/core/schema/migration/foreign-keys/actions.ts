@@ -10,6 +10,7 @@ import {
 import { type ForeignKey, readForeignKeys } from '../catalog.ts';
 import { accessRequests } from '../judgement/compile.ts';
 
+export const TURN_OFF = 'put PRAGMA foreign_keys = OFF before the statement';
 const CLEARING = ['SET NULL', 'SET DEFAULT'];
 
 /** An action of a foreign key that deletes rows or clears references. ON UPDATE CASCADE loses nothing. */
@@ -115,6 +116,14 @@ export function lossText({ key, event, action }: Loss): string {
       ? `delete rows of ${key.child} that refer`
       : `clear references of ${key.child}.${key.from.join(', ')}`;
   return `ON ${event} ${action} would ${effect} to ${key.writtenParent}`;
+}
+
+export function ifIntended({ key }: Loss): string {
+  return `if that is intended, list ${key.child} in mayLoseRows`;
+}
+
+export function bothReadings(loss: Loss): string {
+  return `${ifIntended(loss)}; to keep them, ${TURN_OFF}`;
 }
 
 /**

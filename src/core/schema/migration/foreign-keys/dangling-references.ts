@@ -1,8 +1,9 @@
-import { QuorateError } from '../../../../common/base/index.ts';
+import { codeOf, QuorateError } from '../../../../common/base/index.ts';
 import { classify, foldCase } from '../../../../common/sql/index.ts';
-import { ACTION, type InternalSql } from '../../../engine/index.ts';
+import { ACTION, type InternalSql, inSavepoint } from '../../../engine/index.ts';
 import { type ForeignKey, readForeignKeys } from '../catalog.ts';
-import type { Writes } from './actions.ts';
+import { executeCounted, isRejection, statementFailure } from '../query.ts';
+import { type Writes, writesOf } from './actions.ts';
 
 /** A reference to a missing row. `id` has its table, its key and its rowid. */
 interface Orphan {
@@ -51,10 +52,19 @@ export class DanglingReferences {
     }
   }
 
+  /** Whether refusals are postponed for all the tables that a statement changes. */
+  follows({ own }: Writes): boolean {
+    return own.length > 0 && own.every(({ first = '' }) => this.#deletions.has(foldCase(first)));
+  }
+
+  get isResolved(): boolean {
+    return this.#deletions.size === 0;
+  }
+
   /** Call this before each statement. A series of INSERTs costs two scans of the referring tables, however long it is. */
-  prepareFor(statement: string, writesOf: () => Writes): void {
+  prepareFor(statement: string, compile: () => Writes): void {
     const { isDml } = classify(statement);
-    const writes = isDml && this.#deletions.size > 0 ? writesOf() : undefined;
+    const writes = isDml && this.#deletions.size > 0 ? compile() : undefined;
     for (const [parent, deletion] of this.#deletions) {
       const mayHide =
         writes === undefined ||
@@ -109,6 +119,42 @@ export class DanglingReferences {
     const generated = this.#sql
       .texts`select lower(name) from pragma_table_xinfo(${parent}, 'main') where hidden`;
     return [...assigned, ...generated.flat()].some((name) => name === 'rowid' || to.includes(name));
+  }
+}
+
+/**
+ * Whether a file deals with all references that the statement at `position` leaves dangling. Tries that out with foreign
+ * keys off, and rolls back.
+ */
+export function resolvesReferences(
+  sql: InternalSql,
+  refusal: QuorateError,
+  statements: readonly string[],
+  position: number,
+): boolean {
+  if (position === statements.length - 1) return false;
+  const { connection } = sql;
+  const counters = { ...connection.counters };
+  const dangling = new DanglingReferences(sql);
+  let next = position;
+  try {
+    dangling.postpone(refusal, writesOf(sql, statements[position]));
+    inSavepoint(sql, () => {
+      for (; next < statements.length; next++) {
+        dangling.prepareFor(statements[next], () => writesOf(sql, statements[next]));
+        if (dangling.isResolved) return;
+        executeCounted(connection, statements[next]);
+      }
+      dangling.check();
+    });
+    return true;
+  } catch (error) {
+    if (codeOf(error) === refusal.code || (isRejection(error) && !connection.autocommit))
+      return false;
+    const place = `statement ${next + 1} of ${statements.length} failed`;
+    throw next < statements.length ? statementFailure(error, place, statements[next], next) : error;
+  } finally {
+    Object.assign(connection.counters, counters);
   }
 }
 

@@ -1,10 +1,14 @@
 import { QuorateError } from '../../../../common/base/index.ts';
 import { RESERVED_PREFIX } from '../../../../common/migration-rules/index.ts';
-import { quoteIdentifier } from '../../../../common/sql/index.ts';
+import { foldCase, quoteIdentifier } from '../../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../../engine/index.ts';
 import type { Catalog, ForeignKey } from '../catalog.ts';
-import { executePrivileged, isClearedSql, type Loss } from './actions.ts';
+import { LENIENT_REMEDY } from '../query.ts';
+import { executePrivileged, isClearedSql, type Loss, lossText } from './actions.ts';
 import type { Lineage, Rows } from './lineage.ts';
+
+export const KEEP_REFERRING =
+  'To keep them, put PRAGMA foreign_keys = OFF before the DROP, and remove any INSERT that puts them back';
 
 /** One DROP TABLE. */
 export interface Drop {
@@ -85,26 +89,41 @@ export class FunctionDrops {
     return this.#open.filter(({ acts, rows }) => !acts && !rows.isRebuilt);
   }
 
-  /** Finds what a DROP has lost although it was, or may have been, part of a rebuild. */
-  findLoss(
-    after: Catalog,
-    isAccepted: (table: string) => boolean,
-  ): { loss: Loss; drop: Drop } | undefined {
+  /** Throws MIGRATION_FAILED if a DROP has lost something although it was, or may have been, part of a rebuild. */
+  check(after: Catalog, mayLoseRows: readonly string[], isLenient = false): void {
+    // `mayLoseRows: true` does not say which of the two readings is meant.
+    const named = mayLoseRows.map(foldCase);
     for (const drop of this.#open) {
       if (!drop.acts || !this.#mayBeRebuild(drop, after)) continue;
-      // Such a DROP should not have acted, so no option accepts its losses.
+      // Nothing shows that the function expects such a DROP to act, so `mayLoseRows` does not accept its losses.
       const isPlainRebuild = drop.rows.isRebuilt && drop.refills.size === 0;
+      if (isLenient && (!isPlainRebuild || this.#hasRefilled(drop))) continue;
       for (const { loss, referring, missing } of drop.hits) {
         const { child } = loss.key;
         // The function has decided on these rows itself, and the usual row counts judge that.
         if (drop.refills.get(child) === 'copy') continue;
         if (referring.isRemoved && !referring.isRebuilt) continue;
-        if (!isPlainRebuild && isAccepted(child)) continue;
+        if (!isPlainRebuild && named.includes(child)) continue;
         // The query fails if the function has dropped a column, and then nothing proves that the rows are back.
-        if (orSqlError(() => this.#sql.has(missing)) !== false) return { loss, drop };
+        if (orSqlError(() => this.#sql.has(missing)) === false) continue;
+        const toLose = isPlainRebuild
+          ? `To replace them, delete or update these rows of ${child} before the DROP`
+          : `To lose all that it does not restore, list ${child} in mayLoseRows by name`;
+        const why =
+          `the function drops and replaces ${drop.table}. ${lossText(loss)}, and the function does not restore them all. ` +
+          `${KEEP_REFERRING}. ${toLose}. ${LENIENT_REMEDY}`;
+        throw new QuorateError('MIGRATION_FAILED', why);
       }
     }
-    return undefined;
+  }
+
+  /** Whether a table that the DROP has cascaded to has referring rows again. */
+  #hasRefilled({ hits }: OpenDrop): boolean {
+    return hits.some(({ loss: { key, action }, referring }) => {
+      const child = this.#lineage.nameOf(referring) ?? key.child;
+      const query = `${referringRows({ ...key, child })} limit 1`;
+      return action === 'CASCADE' && orSqlError(() => this.#sql.has(query)) === true;
+    });
   }
 
   /** Whether the dropped rows may live on: under the table's name, or in a copy that the same columns now refer to. */
@@ -138,7 +157,7 @@ export class FunctionDrops {
   }
 }
 
-function referringRows({ child, from }: ForeignKey): string {
+export function referringRows({ child, from }: ForeignKey): string {
   const filled = from.map((column) => `${quoteIdentifier(column)} is not null`).join(' and ');
   return `select * from main.${quoteIdentifier(child)} where ${filled}`;
 }

@@ -1,4 +1,12 @@
-import type { Change } from '../../../../common/sql/index.ts';
+import { namesOf } from '../../../../common/migration-rules/index.ts';
+import {
+  type Change,
+  changeOf,
+  droppedTable,
+  find,
+  foldCase,
+  wordsOf,
+} from '../../../../common/sql/index.ts';
 
 /** The rows of one table. They keep their identity when the table is renamed, and a new table of that name has others. */
 export interface Rows {
@@ -32,6 +40,28 @@ export class Lineage {
     return rows;
   }
 
+  /** Returns undefined if their table was dropped. */
+  nameOf(rows: Rows): string | undefined {
+    return [...this.#tables].find(([, each]) => each === rows)?.[0];
+  }
+
+  /**
+   * Whether the rows that `drop` removes will be in `table` after the `later` statements. These cannot be compiled yet, so
+   * each counts as reading all the tables that it names.
+   */
+  willReturn(table: string, [drop, ...later]: readonly string[]): boolean {
+    const rows = this.of(foldCase(droppedTable(drop) ?? ''));
+    const copies = new Set(
+      [...this.#tables].flatMap(([name, { sources }]) => (sources.has(rows) ? name : [])),
+    );
+    for (const statement of later) {
+      if (copies.has(table)) break;
+      const target = namesOf(statement).some((name) => copies.has(name)) && targetOf(statement);
+      if (target) copies.add(target);
+    }
+    return copies.has(table);
+  }
+
   /** Call this for each statement, with the tables whose values it selects. */
   follow(change: Change, selected: readonly string[]): void {
     const sources = selected.flatMap((table) => [this.of(table), ...this.of(table).sources]);
@@ -61,4 +91,14 @@ export class Lineage {
   #noteRebuild(table: string): void {
     for (const source of this.of(table).sources) source.isRebuilt ||= source.droppedAs === table;
   }
+}
+
+/** Returns the table or view to which a statement gives the rows of others, unlike a seed with VALUES. */
+function targetOf(statement: string): string | undefined {
+  const words = wordsOf(statement);
+  const change = changeOf(words);
+  if (change.kind === 'rename-table') return change.to;
+  if (change.kind === 'create-view') return change.name;
+  if (change.kind !== 'insert' && change.kind !== 'create-table') return undefined;
+  return find(words, ['from']) >= 0 ? change.table : undefined;
 }

@@ -259,6 +259,92 @@ describe.each([
   });
 });
 
+describe('a file that may lose referring rows', () => {
+  const run = (first: ReturnType<typeof firstStep>, sql: string, query = MEMBERS): unknown =>
+    outcome('file', first, OFF + REBUILD + ON + sql, losing('*'), query);
+  const THIRD = "insert into role values (3, 'third'); insert into member values ('Cy', 3);";
+  const PURGE_THIRD = 'delete from role where id = 3;';
+
+  it.each([
+    ['cascade', PURGE + MERGE, '113'],
+    ['set null', PURGE + MERGE, '113'],
+    ['cascade', `${PURGE + PURGE_THIRD} update member set role = 1`, '111'],
+    ['cascade', `${PURGE + MERGE} create index named on role (name); ${PURGE_THIRD}`, '11'],
+    ['cascade', `${PURGE} update member set role = 1 where role = 3`, '11'],
+    ['set null', `${PURGE} update member set role = 3 where role is null`, '133'],
+    ['cascade', `${PURGE} insert into member (rowid, role) values (2, 3)`, '133'],
+    ['cascade', `${PURGE} insert into missing values (1)`, 'MIGRATION_FAILED'],
+    ['cascade', `${PURGE} insert or rollback into role values (1, 'x')`, 'MIGRATION_FAILED'],
+  ])('cascades unless it changes them all itself: on delete %s: %s', (action, sql, expected) => {
+    expect(run(firstStep(action, THIRD), sql)).toBe(expected);
+  });
+
+  it('keeps a subtree that it moves after deleting its root', () => {
+    const tree = `create table folder (id integer primary key, parent references folder on delete cascade);
+      insert into folder values (1, null), (2, 1), (3, 2), (4, 3)`;
+    const sql = 'delete from folder where id = 2; update folder set parent = 1 where parent = 2';
+    expect(run(firstStep('cascade', tree), sql, 'select group_concat(id) from folder')).toBe(
+      '1,3,4',
+    );
+  });
+
+  it('archives them after deleting their parent, with the right counters', () => {
+    const sql = `insert into role values (7, 'new'); ${PURGE}
+      insert into gone select name || changes() || last_insert_rowid() from member where role = 2;
+      delete from member where role = 2`;
+    expect(
+      run(
+        firstStep('cascade', 'create table gone (note)'),
+        sql,
+        'select group_concat(note) from gone',
+      ),
+    ).toBe('Bob17');
+  });
+});
+
+describe('a referring table that is filled again without being read', () => {
+  const REGENERATE = "insert into member select iif(id = 1, 'Ada', 'Bob'), id from role;";
+  const OTHERS = "insert into member values ('Cy', 2), ('Di', 1);";
+  const first = firstStep('cascade');
+
+  it.each([
+    [REBUILD + REGENERATE, {}, '12'],
+    [REBUILD + REBUILD + REGENERATE, {}, '12'],
+    [REBUILD + rebuildMember() + REGENERATE, {}, '12'],
+    [`${REBUILD + REGENERATE} alter table member rename to person`, {}, 'MIGRATION_FAILED'],
+    [REBUILD + OTHERS, {}, 'MIGRATION_FAILED'],
+    [REBUILD + OTHERS, losing('member'), 'MIGRATION_FAILED'],
+    [`${REBUILD} insert into member values ('Cy', 2)`, losing('member'), 'MIGRATION_FAILED'],
+    [REBUILD + OTHERS, LENIENT, '21'],
+    [OFF + REBUILD + OTHERS, {}, '1221'],
+    [`delete from member; ${REBUILD + OTHERS}`, {}, '21'],
+    [`${REBUILD} delete from member; ${OTHERS + OTHERS}`, {}, '2121'],
+  ])('by a function: %s %o', (sql, options, expected) => {
+    expect(outcome('function', first, sql, options)).toBe(expected);
+  });
+
+  it.each([
+    ['', {}, 'MIGRATION_FAILED'],
+    ['', LENIENT, '12'],
+    ['delete from member;', {}, '12'],
+    [OFF, {}, '1212'],
+  ])('by a file that may lose the parent rows: %s %o', (start, more, expected) => {
+    const options = { ...more, ...losing('role') };
+    expect(outcome('file', first, start + REFILL + REGENERATE, options)).toBe(expected);
+  });
+});
+
+it.each([
+  ['insert into role select * from other', '--'],
+  ['insert into role select * from archive', '12'],
+  ['alter table archive rename to moved; insert into role select * from moved', '12'],
+  ['create view shown as select * from archive; insert into role select * from shown', '12'],
+])('a file rebuilds an archived table only from its own rows: %s', (refill, expected) => {
+  const other = `create table other ${ROLE}; insert into other values (1, 'a'), (2, 'b')`;
+  const sql = `${ARCHIVE} create table role ${ROLE}; ${refill}`;
+  expect(outcome('file', firstStep('set null', other), sql, losing('role'))).toBe(expected);
+});
+
 it('the statements of a seed share their triggers', () => {
   const triggersFor = (statements: number): number => {
     const execute = vi.spyOn(Connection.prototype, 'execute');
@@ -373,6 +459,7 @@ it.each([
   'alter table saved rename to copy; insert into member select * from copy',
   "select * from saved; insert into member values ('Ada', 1), ('Bob', 2)",
   `delete from member where role is null; ${PUT_BACK}`,
+  rebuildMember().replace('from member', 'from member union all select * from saved'),
 ])('a function doubles no rows that it puts back by a detour: %s', (sql) => {
   expect(outcome('function', firstStep('cascade'), SAVE + REBUILD + sql)).toBe('12');
 });
@@ -401,9 +488,11 @@ it('a function that restores references after a rebuild finds them cleared', () 
   expect(run(REBUILD + MERGE)).toBe('11');
 });
 
-it('a function puts some rows back with OR IGNORE', () => {
+it.each([
+  `${SAVE + REBUILD} insert or ignore into member select * from saved where role = 1`,
+  `select * from member; ${REBUILD} insert or ignore into member values ('Ada', 1)`,
+])('a function puts some rows back with OR IGNORE: %s', (sql) => {
   const first = firstStep('cascade', 'create unique index one on member (name)');
-  const sql = `${SAVE + REBUILD} insert or ignore into member select * from saved where role = 1`;
   expect(outcome('function', first, sql, losing('member'))).toBe('1');
 });
 

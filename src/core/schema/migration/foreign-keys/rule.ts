@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../../common/base/index.ts';
+import { must, QuorateError } from '../../../../common/base/index.ts';
 import {
   type KeyPragmas,
   keyPragmasAfter,
@@ -14,28 +14,30 @@ import {
   foldCase,
   wordsOf,
 } from '../../../../common/sql/index.ts';
-import { ACTION, type InternalSql } from '../../../engine/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
 import { type Catalog, type ForeignKey, readForeignKeys } from '../catalog.ts';
 import { writingWords } from '../checks/affected-tables.ts';
 import { namesRemoval } from '../checks/row-counts.ts';
 import { LENIENT_REMEDY } from '../query.ts';
 import type { NewNames } from '../table-tracker.ts';
 import {
+  bothReadings,
+  ifIntended,
   type Loss,
   LossTriggers,
-  lossText,
   possibleLosses,
   type Writes,
   writesOf,
 } from './actions.ts';
 import { ClearedReferences } from './cleared-references.ts';
-import { DanglingReferences } from './dangling-references.ts';
 import { type Drop, FunctionDrops, NeedsActions } from './function-drops.ts';
 import { Lineage } from './lineage.ts';
+import { RefilledTables } from './refilled-tables.ts';
 import { SavedRows } from './saved-rows.ts';
+import { TurnedOnKeys } from './turned-on.ts';
 import { Violations } from './violations.ts';
 
-const TURN_OFF = 'put PRAGMA foreign_keys = OFF before the statement';
+const DUPLICATE = new Set(['SQLITE_CONSTRAINT_PRIMARYKEY', 'SQLITE_CONSTRAINT_UNIQUE']);
 const NO_CASCADES =
   'Nothing cascades in a rebuild, or while foreign keys are off: change the referring rows first, put PRAGMA foreign_keys = ON ' +
   'before the changes of rows, or give these a migration of their own';
@@ -67,15 +69,18 @@ export class ForeignKeyRule {
   readonly #isPlain: boolean;
   readonly #violations: Violations;
   readonly #references: ClearedReferences;
+  readonly #lineage = new Lineage();
   readonly #saved: SavedRows;
-  readonly #triggers: LossTriggers;
-  readonly #dangling: DanglingReferences;
+  readonly #refilled: RefilledTables;
+  readonly #turnedOn: TurnedOnKeys | undefined;
   readonly #drops: FunctionDrops;
   /** The tables that were dropped without foreign keys. */
   readonly #dropped = new Set<string>();
   /** What a function has said so far. */
   #pragmas: KeyPragmas = {};
   #previous = '';
+  /** The DROPs that have kept the rows with which a function's statement may have collided. */
+  #collided: readonly Drop[] = [];
   /** Kept while the statements only change rows. */
   #possibleLosses: readonly Loss[] | undefined;
 
@@ -96,10 +101,10 @@ export class ForeignKeyRule {
       !script?.rebuilds.some(({ table, isOwn }) => isOwn || before.userTables.has(table));
     this.#violations = new Violations(sql, before);
     this.#references = new ClearedReferences(sql, (key) => this.#isGuarded(key), options.lenient);
-    const lineage = new Lineage();
+    const lineage = this.#lineage;
     this.#saved = new SavedRows(sql, lineage, script === undefined);
-    this.#triggers = new LossTriggers(sql);
-    this.#dangling = new DanglingReferences(sql);
+    this.#refilled = new RefilledTables(sql, lineage, options.mayLoseRows);
+    this.#turnedOn = script && new TurnedOnKeys(sql, script, options.mayLoseRows, this.#violations);
     this.#drops = new FunctionDrops(sql, lineage, options.actingDrops);
     if (script && !this.#beginsOn) this.#violations.watch(writingWords(script));
   }
@@ -114,20 +119,21 @@ export class ForeignKeyRule {
   readonly follow = (statement: string, execute: () => void, position: number): void => {
     const { keyPragmas = [], rebuilds = [], statements = [] } = this.#script ?? {};
     const isRebuild = rebuilds.some(
-      ({ table, vacated, dropped }) =>
+      ({ table, dropped }) =>
         dropped === position &&
-        (!this.#beginsOn || statements.slice(vacated).some((each) => movesRowsTo(table, each))),
+        (!this.#beginsOn || this.#lineage.willReturn(table, statements.slice(position))),
     );
-    const pragmas = keyPragmas[position];
-    this.#dangling.prepareFor(statement, () => this.#writesOf(statement));
-    if (this.#decide(statement, pragmas.areOn === false, isRebuild && !this.#options.lenient)) {
+    const turnedOn = must(this.#turnedOn);
+    const isOff = keyPragmas[position].areOn === false;
+    turnedOn.dangling.prepareFor(statement, () => this.#writesOf(statement));
+    if (this.#decide(statement, isOff, isRebuild && !this.#options.lenient)) {
       execute();
     } else if (this.#isTurnedOn(statement, position)) {
-      this.#runTurnedOn(statement, pragmas, execute);
+      turnedOn.run(position, this.#writesOf(statement), execute);
       const next = statements.at(position + 1);
-      if (next === undefined || !this.#isTurnedOn(next, position + 1)) this.#triggers.watch([]);
+      if (next === undefined || !this.#isTurnedOn(next, position + 1)) turnedOn.pause();
     } else this.#sql.connection.withoutForeignKeys(execute);
-    if (position === statements.length - 1) this.#dangling.check();
+    if (position === statements.length - 1) turnedOn.dangling.check();
   };
 
   /** Call this before each statement of a function. SQLite compiles it again if the setting changes. */
@@ -143,12 +149,17 @@ export class ForeignKeyRule {
 
   /** Returns what to add to the error of a function's statement, if this rule has caused it. */
   adviceOn(error: unknown): string | undefined {
-    return this.#options.lenient ? undefined : this.#saved.adviceOn(error);
+    if (!(error instanceof QuorateError && DUPLICATE.has(error.extendedCode ?? '')))
+      return undefined;
+    const change = changeOf(wordsOf(this.#previous));
+    if (change.kind === 'insert') this.#collided = this.#refilled.dropsKeeping(change.table);
+    return this.#options.lenient ? undefined : this.#saved.adviceOnDuplicate();
   }
 
   /** The DROPs with whose actions a function that has failed may succeed. */
   get obstacles(): number[] {
-    return [...this.#drops.wronglySpared, this.#saved.obstacle].flatMap((drop) => drop?.id ?? []);
+    const drops = [...this.#drops.wronglySpared, ...this.#collided, this.#saved.obstacle];
+    return drops.flatMap((drop) => drop?.id ?? []);
   }
 
   /** Call this at the end of a function, before any other check judges its rows. Throws NeedsActions or MIGRATION_FAILED. */
@@ -158,17 +169,8 @@ export class ForeignKeyRule {
       throw new NeedsActions(`the function does not rebuild ${spared[0].table}`, spared);
     }
     this.#saved.check();
-    const { mayLoseRows, lenient = false } = this.#options;
-    // `mayLoseRows: true` does not say which of the two readings is meant.
-    const named = mayLoseRows.map(foldCase);
-    const lost = this.#drops.findLoss(after, (table) => lenient || named.includes(table));
-    if (lost === undefined) return;
-    const { drop, loss } = lost;
-    const why =
-      `the function drops and replaces ${drop.table}. ${lossText(loss)}, and the function does not restore them all. ` +
-      'To keep them, put PRAGMA foreign_keys = OFF before the DROP, and remove any INSERT that puts them back. ' +
-      `To lose all that it does not restore, list ${loss.key.child} in mayLoseRows by name. ${LENIENT_REMEDY}`;
-    throw new QuorateError('MIGRATION_FAILED', why);
+    this.#refilled.check();
+    this.#drops.check(after, this.#options.mayLoseRows, this.#options.lenient);
   }
 
   /** Call this after the last statement. Throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or MIGRATION_FAILED. */
@@ -179,6 +181,7 @@ export class ForeignKeyRule {
     const orLenient = this.mayCascade && !this.#options.lenient ? `. ${LENIENT_REMEDY}` : '';
     this.#references.check((loss) => bothReadings(loss) + orLenient);
     this.#saved.check();
+    if (!isFunction) this.#refilled.check();
     this.#violations.check(after, tableNames, NO_CASCADES + orLenient);
   }
 
@@ -217,16 +220,19 @@ export class ForeignKeyRule {
     const keys = readForeignKeys(this.#sql).filter(({ parent }) => parent === table);
     const { losses } = writesOf(this.#sql, statement);
     const emptied = losses.flatMap(({ key, action }) =>
-      action === 'CASCADE' && key.child !== table ? key.child : [],
+      action === 'CASCADE' && key.child !== table ? key : [],
     );
     // In version 0.4.0 a function's DROP cascaded, and one that saves the referring rows may rely on that.
-    const mayPutBack = emptied.some((child) => this.#saved.has(child));
+    const mayPutBack = emptied.some(({ child }) => this.#saved.has(child));
     if (mayPutBack && this.#options.lenient) return false;
     const isFunction = this.#script === undefined;
     const drop =
       isFunction && mayPutBack && !this.#options.mayRerun ? { ...found, acts: true } : found;
     if (isFunction) this.#drops.watch(drop, losses);
-    for (const child of emptied) this.#saved.keep(child, drop);
+    for (const key of emptied) {
+      this.#saved.keep(key.child, drop);
+      if (this.#beginsOn && !drop.acts) this.#refilled.watch(drop, key);
+    }
     for (const { key, event, action } of isFunction ? losses : []) {
       if (event === 'DELETE' && action !== 'CASCADE' && key.child !== table)
         this.#saved.keepReferences(key, drop);
@@ -257,37 +263,6 @@ export class ForeignKeyRule {
   #isTurnedOn(statement: string, position: number): boolean {
     if (this.#beginsOn || this.#options.lenient) return false;
     return (this.#script?.keyPragmas[position].areOn ?? this.#isPlain) && classify(statement).isDml;
-  }
-
-  /** Version 0.4.0 ran such a statement without any action, so none may hit a row unless `mayLoseRows` names its table. */
-  #runTurnedOn(statement: string, { areDeferred }: KeyPragmas, execute: () => void): void {
-    const { connection } = this.#sql;
-    const writes = this.#writesOf(statement);
-    const { own, added, losses } = writes;
-    this.#triggers.watch(
-      losses.filter(({ key }) => !mayLose(this.#options.mayLoseRows, key.child)),
-    );
-    // The final check is enough for other statements, such as a rebuild's copy of rows that already violate a key.
-    if (added.length === 0 && !own.some(({ action }) => action === ACTION.DELETE)) {
-      execute();
-      return;
-    }
-    this.#violations.watch(added.map(({ first = '' }) => foldCase(first)));
-    connection.setForeignKeys(1);
-    try {
-      connection.execute(`PRAGMA defer_foreign_keys = ${areDeferred ? 'ON' : 'OFF'}`);
-      this.#triggers.run((loss) => `${bothReadings(loss)}. ${LENIENT_REMEDY}`, execute);
-    } catch (error) {
-      const refusal = refusalByKey(error);
-      if (refusal === undefined || connection.autocommit) throw error;
-      this.#dangling.postpone(refusal, writes);
-      this.#triggers.watch([]);
-      connection.withoutForeignKeys(execute);
-    } finally {
-      connection.setForeignKeys(0);
-    }
-    // This makes SQLite forget deferred violations. It would not notice if an unenforced statement resolved them.
-    connection.execute('PRAGMA defer_foreign_keys = OFF');
   }
 
   /** Whether it is a loss if an action clears references of this key. */
@@ -322,32 +297,4 @@ export function keepingReferences<T>(
   const result = triggers.run(ifIntended, execute);
   triggers.watch([]);
   return result;
-}
-
-/** Whether a statement gives `table` the rows of another table, unlike a seed with VALUES. */
-function movesRowsTo(table: string, statement: string): boolean {
-  const words = wordsOf(statement);
-  const change = changeOf(words);
-  if (change.kind === 'rename-table') return change.to === table;
-  if (change.kind !== 'insert' && change.kind !== 'create-table') return false;
-  return change.table === table && find(words, ['from']) >= 0;
-}
-
-function ifIntended({ key }: Loss): string {
-  return `if that is intended, list ${key.child} in mayLoseRows`;
-}
-
-function bothReadings(loss: Loss): string {
-  return `${ifIntended(loss)}; to keep them, ${TURN_OFF}`;
-}
-
-/** Returns the error with its remedy if a key's action or constraint has stopped a statement; otherwise undefined. */
-function refusalByKey(error: unknown): QuorateError | undefined {
-  if (!(error instanceof QuorateError)) return undefined;
-  if (error.code === 'ROWCOUNT_TRIPWIRE') return error;
-  const { message, statementIndex } = error;
-  // The code does not tell RESTRICT from a trigger's RAISE.
-  if (!message.includes('FOREIGN KEY constraint failed')) return undefined;
-  const why = `${message}. Change the referring rows first, or ${TURN_OFF}. ${LENIENT_REMEDY}`;
-  return new QuorateError('FK_VIOLATION', why, { statementIndex, cause: error });
 }

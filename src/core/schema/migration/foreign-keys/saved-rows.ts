@@ -1,4 +1,3 @@
-import { QuorateError } from '../../../../common/base/index.ts';
 import {
   type ChangeOf,
   changeOf,
@@ -20,8 +19,6 @@ import type { Lineage, Rows } from './lineage.ts';
 /** Stands for the variables of a function, among the tables that hold saved rows. */
 const VARIABLES = Symbol('variables');
 type Holder = string | typeof VARIABLES;
-
-const DUPLICATE = new Set(['SQLITE_CONSTRAINT_PRIMARYKEY', 'SQLITE_CONSTRAINT_UNIQUE']);
 
 /**
  * Follows which tables a migration has saved the rows of, and where. Where DROP TABLE always cascades, as on
@@ -124,9 +121,8 @@ export class SavedRows {
   }
 
   /** Returns the cause and the remedy if a unique key has stopped the latest statement from putting saved rows back. */
-  adviceOn(error: unknown): string | undefined {
-    const isDuplicate = error instanceof QuorateError && DUPLICATE.has(error.extendedCode ?? '');
-    if (!isDuplicate || !this.#refilled?.rows) return undefined;
+  adviceOnDuplicate(): string | undefined {
+    if (!this.#refilled?.rows) return undefined;
     this.#collided = this.#refilled.drop;
     return whyDoubled(this.#refilled);
   }
@@ -155,7 +151,7 @@ export class SavedRows {
     }
     this.#refilled = { table, drop, rows: this.#count(table) };
     // With OR IGNORE nothing is doubled, but the kept rows would hide what the function has left out or changed.
-    if (this.#isFunction && isCopy && this.#refilled.rows > 0) this.#doubled ??= this.#refilled;
+    if (this.#isFunction && this.#refilled.rows > 0) this.#doubled ??= this.#refilled;
   }
 
   /** Notices an UPDATE that restores references. It may rely on finding them cleared, as with WHERE role IS NULL. */
