@@ -1,6 +1,12 @@
 import { QuorateError } from '../../../../common/base/index.ts';
 import { RESERVED_PREFIX } from '../../../../common/migration-rules/index.ts';
-import { foldCase, quoteIdentifier, quoteText, wordsOf } from '../../../../common/sql/index.ts';
+import {
+  classify,
+  foldCase,
+  quoteIdentifier,
+  quoteText,
+  wordsOf,
+} from '../../../../common/sql/index.ts';
 import {
   ACTION,
   type AuthorizerRequest,
@@ -61,6 +67,29 @@ export function writesOf(
   return { own, added, losses, inserts };
 }
 
+/** Compiles the statements of one migration. It reads the foreign keys again only after the schema may have changed. */
+export class WritesCompiler {
+  readonly #sql: InternalSql;
+  #possible: readonly Loss[] | undefined;
+
+  constructor(sql: InternalSql) {
+    this.#sql = sql;
+  }
+
+  /** Call this before each statement. The returned function compiles it. */
+  prepareFor(statement: string): () => Writes {
+    if (!classify(statement).isDml) {
+      this.#possible = undefined;
+      return () => writesOf(this.#sql, statement);
+    }
+    const possible = (): readonly Loss[] => {
+      this.#possible ??= possibleLosses(this.#sql);
+      return this.#possible;
+    };
+    return () => writesOf(this.#sql, statement, possible);
+  }
+}
+
 /** Whether one of the requests updates a referring column of the key. */
 export function assigns(requests: readonly AuthorizerRequest[], key: ForeignKey): boolean {
   return accesses(requests, ACTION.UPDATE, key);
@@ -79,7 +108,7 @@ function accesses(requests: readonly AuthorizerRequest[], kind: number, key: For
 }
 
 /** Returns the actions of all foreign keys that can lose data. */
-export function possibleLosses(sql: InternalSql): Loss[] {
+function possibleLosses(sql: InternalSql): Loss[] {
   return readForeignKeys(sql).flatMap(lossesOf);
 }
 
@@ -156,9 +185,8 @@ export class LossTriggers {
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       const { cause, statementIndex } = error;
-      const hit = this.#losses.find(
-        (_, i) => cause instanceof QuorateError && cause.message === nameOf(i),
-      );
+      const { message } = cause instanceof QuorateError ? cause : error;
+      const hit = this.#losses.find((_, i) => message === nameOf(i));
       if (hit === undefined) throw error;
       const why = `${lossText(hit)}: ${remedy(hit)}`;
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why, { statementIndex });

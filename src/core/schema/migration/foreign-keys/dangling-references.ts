@@ -1,9 +1,8 @@
-import { codeOf, QuorateError } from '../../../../common/base/index.ts';
-import { classify, foldCase } from '../../../../common/sql/index.ts';
-import { ACTION, type InternalSql, inSavepoint } from '../../../engine/index.ts';
+import { QuorateError } from '../../../../common/base/index.ts';
+import { changeOf, classify, foldCase, wordsOf } from '../../../../common/sql/index.ts';
+import { ACTION, type InternalSql } from '../../../engine/index.ts';
 import { type ForeignKey, readForeignKeys } from '../catalog.ts';
-import { executeCounted, isRejection, statementFailure } from '../query.ts';
-import { type Writes, writesOf } from './actions.ts';
+import type { Writes } from './actions.ts';
 
 /** A reference to a missing row. `id` has its table, its key and its rowid. */
 interface Orphan {
@@ -27,7 +26,7 @@ interface Deletion {
  *     UPDATE member SET role = 1 WHERE role = 2;
  *
  * The DELETE runs without foreign keys, and its refusal is postponed. It is thrown if a reference still dangles at the
- * end, or stops dangling because another row takes the deleted key, or because a definition changes.
+ * end, or stops dangling because another row takes the deleted key, or because the parent table is redefined.
  */
 export class DanglingReferences {
   readonly #sql: InternalSql;
@@ -42,33 +41,29 @@ export class DanglingReferences {
 
   /** Call this once SQLite has undone the refused statement. Throws `refusal` if it cannot be postponed. */
   postpone(refusal: QuorateError, writes: Writes): void {
+    const changed = new Set(writes.own.map(({ first = '' }) => foldCase(first)));
+    const keys = [
+      ...this.#keys.filter(({ parent }) => changed.has(parent)),
+      ...writes.losses.map(({ key }) => key),
+    ];
     // After a REPLACE, for example, the new row has the references at once, so they are never seen to dangle.
-    if (this.#keys.some((key) => this.#mayAddKeys(writes, key))) throw refusal;
-    for (const { first = '' } of writes.own) {
-      const parent = foldCase(first);
+    if (keys.some((key) => this.#mayAddKeys(writes, key))) throw refusal;
+    for (const parent of changed) {
       if (this.#deletions.has(parent)) continue;
       const known = this.#orphansOf(parent).flatMap(({ id, hasRowid }) => (hasRowid ? id : []));
       this.#deletions.set(parent, { refusal, known: new Set(known) });
     }
   }
 
-  /** Whether refusals are postponed for all the tables that a statement changes. */
-  follows({ own }: Writes): boolean {
-    return own.length > 0 && own.every(({ first = '' }) => this.#deletions.has(foldCase(first)));
-  }
-
-  get isResolved(): boolean {
-    return this.#deletions.size === 0;
-  }
-
   /** Call this before each statement. A series of INSERTs costs two scans of the referring tables, however long it is. */
-  prepareFor(statement: string, compile: () => Writes): void {
+  prepareFor(statement: string, writesOf: () => Writes): void {
     const { isDml } = classify(statement);
-    const writes = isDml && this.#deletions.size > 0 ? compile() : undefined;
+    const writes = isDml && this.#deletions.size > 0 ? writesOf() : undefined;
     for (const [parent, deletion] of this.#deletions) {
       const mayHide =
-        writes === undefined ||
-        this.#keys.some((key) => key.parent === parent && this.#mayAddKeys(writes, key));
+        writes === undefined
+          ? defines(statement, parent)
+          : this.#keys.some((key) => key.parent === parent && this.#mayAddKeys(writes, key));
       if (mayHide === (deletion.exposed !== undefined)) continue;
       const dangling = this.#stillDangling(parent, deletion);
       deletion.exposed = mayHide ? dangling : undefined;
@@ -122,40 +117,10 @@ export class DanglingReferences {
   }
 }
 
-/**
- * Whether a file deals with all references that the statement at `position` leaves dangling. Tries that out with foreign
- * keys off, and rolls back.
- */
-export function resolvesReferences(
-  sql: InternalSql,
-  refusal: QuorateError,
-  statements: readonly string[],
-  position: number,
-): boolean {
-  if (position === statements.length - 1) return false;
-  const { connection } = sql;
-  const counters = { ...connection.counters };
-  const dangling = new DanglingReferences(sql);
-  let next = position;
-  try {
-    dangling.postpone(refusal, writesOf(sql, statements[position]));
-    inSavepoint(sql, () => {
-      for (; next < statements.length; next++) {
-        dangling.prepareFor(statements[next], () => writesOf(sql, statements[next]));
-        if (dangling.isResolved) return;
-        executeCounted(connection, statements[next]);
-      }
-      dangling.check();
-    });
-    return true;
-  } catch (error) {
-    if (codeOf(error) === refusal.code || (isRejection(error) && !connection.autocommit))
-      return false;
-    const place = `statement ${next + 1} of ${statements.length} failed`;
-    throw next < statements.length ? statementFailure(error, place, statements[next], next) : error;
-  } finally {
-    Object.assign(connection.counters, counters);
-  }
+function defines(statement: string, table: string): boolean {
+  const change = changeOf(wordsOf(statement));
+  if (change.kind === 'rename-table' && change.to === table) return true;
+  return 'table' in change && change.table === table;
 }
 
 function refusalFor({ refusal }: Deletion, { child }: Orphan): QuorateError {

@@ -117,12 +117,11 @@ export class FunctionDrops {
     }
   }
 
-  /** Whether a table that the DROP has cascaded to has referring rows again. */
+  /** Whether a table that the DROP has cascaded to has referring rows again, or was changed so that it may have. */
   #hasRefilled({ hits }: OpenDrop): boolean {
-    return hits.some(({ loss: { key, action }, referring }) => {
-      const child = this.#lineage.nameOf(referring) ?? key.child;
-      const query = `${referringRows({ ...key, child })} limit 1`;
-      return action === 'CASCADE' && orSqlError(() => this.#sql.has(query)) === true;
+    return hits.some(({ loss: { key, action } }) => {
+      const query = `${referringRows(key)} limit 1`;
+      return action === 'CASCADE' && orSqlError(() => this.#sql.has(query)) !== false;
     });
   }
 

@@ -46,15 +46,15 @@ export class Lineage {
   }
 
   /**
-   * Whether the rows that `drop` removes will be in `table` after the `later` statements. These cannot be compiled yet, so
-   * each counts as reading all the tables that it names.
+   * Whether the rows that `drop` removes will be in `table` after a file's `statements`. The later ones cannot be compiled
+   * yet, so each counts as reading all the tables that it names.
    */
-  willReturn(table: string, [drop, ...later]: readonly string[]): boolean {
+  willReturn(table: string, drop: string, statements: readonly string[]): boolean {
     const rows = this.of(foldCase(droppedTable(drop) ?? ''));
     const copies = new Set(
       [...this.#tables].flatMap(([name, { sources }]) => (sources.has(rows) ? name : [])),
     );
-    for (const statement of later) {
+    for (const statement of statements) {
       if (copies.has(table)) break;
       const target = namesOf(statement).some((name) => copies.has(name)) && targetOf(statement);
       if (target) copies.add(target);

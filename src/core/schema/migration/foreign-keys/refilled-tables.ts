@@ -1,5 +1,5 @@
 import { mayLose } from '../../../../common/migration-rules/index.ts';
-import { quoteIdentifier } from '../../../../common/sql/index.ts';
+import { changeOf, quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../../engine/index.ts';
 import type { ForeignKey } from '../catalog.ts';
 import { LENIENT_REMEDY } from '../query.ts';
@@ -44,9 +44,14 @@ export class RefilledTables {
     this.#kept.push({ drop, table, rows: this.#lineage.of(table), refilledAt });
   }
 
-  /** Returns the DROPs that have kept the rows of the table that has this name now. */
-  dropsKeeping(table: string): Drop[] {
-    return this.#kept.flatMap(({ drop, rows }) => (rows === this.#lineage.of(table) ? drop : []));
+  /** Call this if a unique key has stopped a statement. Returns the error if it has inserted among kept rows. */
+  collisionOf(statement: string): NeedsActions | undefined {
+    const change = changeOf(wordsOf(statement));
+    if (change.kind !== 'insert') return undefined;
+    const kept = this.#kept.filter(
+      ({ rows }) => rows === this.#lineage.of(change.table) && !rows.isRemoved,
+    );
+    return kept.length > 0 ? refusalOf(kept) : undefined;
   }
 
   /** Call this after the last statement. Throws NeedsActions. */
@@ -56,15 +61,7 @@ export class RefilledTables {
       const names = new Set([table, this.#lineage.nameOf(rows) ?? table]);
       return [...names].some((name) => this.#count(name) >= refilledAt);
     });
-    if (refilled.length === 0) return;
-    const [{ table, drop }] = refilled;
-    const why =
-      `the migration rebuilds ${drop.table} and then fills ${table}, which still has its old rows. ${KEEP_REFERRING}. ` +
-      `To replace them, put DELETE FROM ${table} before the DROP. ${LENIENT_REMEDY}`;
-    throw new NeedsActions(
-      why,
-      refilled.map((each) => each.drop),
-    );
+    if (refilled.length > 0) throw refusalOf(refilled);
   }
 
   /** Returns 0 if no table has this name any more. */
@@ -73,4 +70,15 @@ export class RefilledTables {
     const count = orSqlError(() => this.#sql.count(query));
     return typeof count === 'number' ? count : 0;
   }
+}
+
+function refusalOf(refilled: readonly Kept[]): NeedsActions {
+  const [{ table, drop }] = refilled;
+  const why =
+    `the migration rebuilds ${drop.table} and then fills ${table}, which still has its old rows. ${KEEP_REFERRING}. ` +
+    `To replace them, put DELETE FROM ${table} before the DROP. ${LENIENT_REMEDY}`;
+  return new NeedsActions(
+    why,
+    refilled.map((each) => each.drop),
+  );
 }

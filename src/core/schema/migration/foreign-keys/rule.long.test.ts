@@ -231,7 +231,9 @@ describe.each([
     [SUCCESSOR + MERGE, refusal],
     [`${OFF + SEED} update role set name = 'x'; update role set rowid = 2 where id = 3`, refusal],
     [`alter table role rename to rank; insert into rank values (2, 'admin')`, refusal],
-    [rebuildMember(), refusal],
+    [rebuildMember(), '12'],
+    [rebuildMember('references role'), refusal],
+    [rebuildMember('references role') + MERGE, '11'],
   ])('%s', (sql, expected) => {
     expect(outcome('file', firstStep(action), start + sql, losing('role'))).toBe(expected);
   });
@@ -269,7 +271,17 @@ describe('a file that may lose referring rows', () => {
     ['cascade', PURGE + MERGE, '113'],
     ['set null', PURGE + MERGE, '113'],
     ['cascade', `${PURGE + PURGE_THIRD} update member set role = 1`, '111'],
-    ['cascade', `${PURGE + MERGE} create index named on role (name); ${PURGE_THIRD}`, '11'],
+    ['cascade', PURGE + MERGE + PURGE_THIRD, '1'],
+    ['cascade', `${PURGE} alter table member add deputy references role; ${MERGE}`, '113'],
+    ['cascade', PURGE + OFF + rebuildMember('references role') + MERGE, '113'],
+    ['cascade', PURGE + OFF + rebuildMember('references role'), '13'],
+    ['cascade', `create trigger moved after delete on role begin ${MERGE} end; ${PURGE}`, '113'],
+    [
+      'cascade',
+      `create table log (id integer primary key); create table note (log references log);
+      create trigger logged after delete on role begin insert into log values (old.id); end; ${PURGE + MERGE}`,
+      '113',
+    ],
     ['cascade', `${PURGE} update member set role = 1 where role = 3`, '11'],
     ['set null', `${PURGE} update member set role = 3 where role is null`, '133'],
     ['cascade', `${PURGE} insert into member (rowid, role) values (2, 3)`, '133'],

@@ -1,4 +1,4 @@
-import { must, QuorateError } from '../../../../common/base/index.ts';
+import { QuorateError } from '../../../../common/base/index.ts';
 import {
   type KeyPragmas,
   keyPragmasAfter,
@@ -20,15 +20,7 @@ import { writingWords } from '../checks/affected-tables.ts';
 import { namesRemoval } from '../checks/row-counts.ts';
 import { LENIENT_REMEDY } from '../query.ts';
 import type { NewNames } from '../table-tracker.ts';
-import {
-  bothReadings,
-  ifIntended,
-  type Loss,
-  LossTriggers,
-  possibleLosses,
-  type Writes,
-  writesOf,
-} from './actions.ts';
+import { bothReadings, ifIntended, LossTriggers, WritesCompiler, writesOf } from './actions.ts';
 import { ClearedReferences } from './cleared-references.ts';
 import { type Drop, FunctionDrops, NeedsActions } from './function-drops.ts';
 import { Lineage } from './lineage.ts';
@@ -65,8 +57,7 @@ export class ForeignKeyRule {
   readonly #options: KeyOptions;
   /** False for a file that `runsWithoutForeignKeys`. */
   readonly #beginsOn: boolean;
-  /** Whether such a file has neither a pragma that turns them off, nor a rebuild of a table that exists. */
-  readonly #isPlain: boolean;
+  readonly #compiler: WritesCompiler;
   readonly #violations: Violations;
   readonly #references: ClearedReferences;
   readonly #lineage = new Lineage();
@@ -80,9 +71,7 @@ export class ForeignKeyRule {
   #pragmas: KeyPragmas = {};
   #previous = '';
   /** The DROPs that have kept the rows with which a function's statement may have collided. */
-  #collided: readonly Drop[] = [];
-  /** Kept while the statements only change rows. */
-  #possibleLosses: readonly Loss[] | undefined;
+  #collided: readonly number[] = [];
 
   /** Call this before the first statement. No `script` = the migration is a function. */
   constructor(
@@ -96,23 +85,25 @@ export class ForeignKeyRule {
     this.#script = script;
     this.#options = options;
     this.#beginsOn = sql.connection.setForeignKeys(-1);
-    this.#isPlain =
-      !script?.keyPragmas.some(({ areOn }) => areOn === false) &&
-      !script?.rebuilds.some(({ table, isOwn }) => isOwn || before.userTables.has(table));
+    this.#compiler = new WritesCompiler(sql);
     this.#violations = new Violations(sql, before);
     this.#references = new ClearedReferences(sql, (key) => this.#isGuarded(key), options.lenient);
     const lineage = this.#lineage;
     this.#saved = new SavedRows(sql, lineage, script === undefined);
     this.#refilled = new RefilledTables(sql, lineage, options.mayLoseRows);
-    this.#turnedOn = script && new TurnedOnKeys(sql, script, options.mayLoseRows, this.#violations);
     this.#drops = new FunctionDrops(sql, lineage, options.actingDrops);
-    if (script && !this.#beginsOn) this.#violations.watch(writingWords(script));
+    if (script === undefined || this.#beginsOn) return;
+    this.#violations.watch(writingWords(script));
+    if (options.lenient) return;
+    const isPlain =
+      !script.keyPragmas.some(({ areOn }) => areOn === false) &&
+      !script.rebuilds.some(({ table, isOwn }) => isOwn || before.userTables.has(table));
+    this.#turnedOn = new TurnedOnKeys(sql, script, isPlain, options.mayLoseRows, this.#violations);
   }
 
   /** Whether any statement may run with the actions of foreign keys. */
   get mayCascade(): boolean {
-    const statements = this.#script?.statements ?? [];
-    return this.#beginsOn || statements.some((each, i) => this.#isTurnedOn(each, i));
+    return this.#beginsOn || this.#turnedOn?.isEverOn === true;
   }
 
   /** Runs the statement at this position of the script with `execute`. */
@@ -121,19 +112,16 @@ export class ForeignKeyRule {
     const isRebuild = rebuilds.some(
       ({ table, dropped }) =>
         dropped === position &&
-        (!this.#beginsOn || this.#lineage.willReturn(table, statements.slice(position))),
+        (!this.#beginsOn || this.#lineage.willReturn(table, statement, statements)),
     );
-    const turnedOn = must(this.#turnedOn);
     const isOff = keyPragmas[position].areOn === false;
-    turnedOn.dangling.prepareFor(statement, () => this.#writesOf(statement));
-    if (this.#decide(statement, isOff, isRebuild && !this.#options.lenient)) {
-      execute();
-    } else if (this.#isTurnedOn(statement, position)) {
-      turnedOn.run(position, this.#writesOf(statement), execute);
-      const next = statements.at(position + 1);
-      if (next === undefined || !this.#isTurnedOn(next, position + 1)) turnedOn.pause();
-    } else this.#sql.connection.withoutForeignKeys(execute);
-    if (position === statements.length - 1) turnedOn.dangling.check();
+    try {
+      if (this.#decide(statement, isOff, isRebuild && !this.#options.lenient)) execute();
+      else if (this.#turnedOn) this.#turnedOn.follow(position, execute);
+      else this.#sql.connection.withoutForeignKeys(execute);
+    } catch (error) {
+      throw (isDuplicate(error) && this.#refilled.collisionOf(statement)) || error;
+    }
   };
 
   /** Call this before each statement of a function. SQLite compiles it again if the setting changes. */
@@ -149,17 +137,15 @@ export class ForeignKeyRule {
 
   /** Returns what to add to the error of a function's statement, if this rule has caused it. */
   adviceOn(error: unknown): string | undefined {
-    if (!(error instanceof QuorateError && DUPLICATE.has(error.extendedCode ?? '')))
-      return undefined;
-    const change = changeOf(wordsOf(this.#previous));
-    if (change.kind === 'insert') this.#collided = this.#refilled.dropsKeeping(change.table);
+    if (!isDuplicate(error)) return undefined;
+    this.#collided = this.#refilled.collisionOf(this.#previous)?.drops ?? [];
     return this.#options.lenient ? undefined : this.#saved.adviceOnDuplicate();
   }
 
   /** The DROPs with whose actions a function that has failed may succeed. */
   get obstacles(): number[] {
-    const drops = [...this.#drops.wronglySpared, ...this.#collided, this.#saved.obstacle];
-    return drops.flatMap((drop) => drop?.id ?? []);
+    const drops = [...this.#drops.wronglySpared, this.#saved.obstacle];
+    return [...drops.flatMap((drop) => drop?.id ?? []), ...this.#collided];
   }
 
   /** Call this at the end of a function, before any other check judges its rows. Throws NeedsActions or MIGRATION_FAILED. */
@@ -188,7 +174,7 @@ export class ForeignKeyRule {
   /** Returns whether SQLite enforces foreign keys for a statement, and prepares the checks that it needs. */
   #decide(statement: string, isOff: boolean, mayBeRebuild: boolean): boolean {
     const { isDml } = classify(statement);
-    if (!isDml) this.#possibleLosses = undefined;
+    const writes = this.#compiler.prepareFor(statement);
     const dropped = droppedTable(statement);
     const drop =
       mayBeRebuild && dropped !== undefined ? this.#drops.identify(foldCase(dropped)) : undefined;
@@ -199,18 +185,10 @@ export class ForeignKeyRule {
     if (!isEnforced && dropped !== undefined) this.#dropped.add(foldCase(dropped));
     if (!isEnforced) this.#violations.watch(namesOf(statement));
     if (dropped !== undefined || isDml) {
-      this.#references.prepareFor(statement, () => this.#writesOf(statement), isEnforced);
+      this.#references.prepareFor(statement, writes, isEnforced);
     }
     if (!isDml) this.#references.prepareForDefinition(statement);
     return isEnforced;
-  }
-
-  #writesOf(statement: string): Writes {
-    if (!classify(statement).isDml) return writesOf(this.#sql, statement);
-    return writesOf(this.#sql, statement, () => {
-      this.#possibleLosses ??= possibleLosses(this.#sql);
-      return this.#possibleLosses;
-    });
   }
 
   /** Whether a DROP TABLE must leave the referring rows alone. A table whose rows are not saved is dropped for good. */
@@ -259,12 +237,6 @@ export class ForeignKeyRule {
     return writesOf(this.#sql, statement).added.length === 0;
   }
 
-  /** Whether a statement acts as in SQLite although its file has begun without foreign keys. */
-  #isTurnedOn(statement: string, position: number): boolean {
-    if (this.#beginsOn || this.#options.lenient) return false;
-    return (this.#script?.keyPragmas[position].areOn ?? this.#isPlain) && classify(statement).isDml;
-  }
-
   /** Whether it is a loss if an action clears references of this key. */
   #isGuarded(key: ForeignKey): boolean {
     const { mayLoseRows, lenient, isAddedLater } = this.#options;
@@ -297,4 +269,8 @@ export function keepingReferences<T>(
   const result = triggers.run(ifIntended, execute);
   triggers.watch([]);
   return result;
+}
+
+function isDuplicate(error: unknown): boolean {
+  return error instanceof QuorateError && DUPLICATE.has(error.extendedCode ?? '');
 }

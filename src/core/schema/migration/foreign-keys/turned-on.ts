@@ -1,68 +1,122 @@
-import { QuorateError } from '../../../../common/base/index.ts';
+import { codeOf, QuorateError } from '../../../../common/base/index.ts';
 import { mayLose, type SchemaScript } from '../../../../common/migration-rules/index.ts';
-import { foldCase } from '../../../../common/sql/index.ts';
-import { ACTION, type InternalSql } from '../../../engine/index.ts';
-import { LENIENT_REMEDY } from '../query.ts';
-import { bothReadings, type Loss, LossTriggers, TURN_OFF, type Writes } from './actions.ts';
-import { DanglingReferences, resolvesReferences } from './dangling-references.ts';
+import { classify, foldCase } from '../../../../common/sql/index.ts';
+import { ACTION, type InternalSql, inSavepoint } from '../../../engine/index.ts';
+import { executeCounted, isRejection, LENIENT_REMEDY, statementFailure } from '../query.ts';
+import {
+  bothReadings,
+  type Loss,
+  LossTriggers,
+  TURN_OFF,
+  type Writes,
+  WritesCompiler,
+} from './actions.ts';
+import { DanglingReferences } from './dangling-references.ts';
 import type { Violations } from './violations.ts';
 
+const REFUSALS = ['ROWCOUNT_TRIPWIRE', 'FK_VIOLATION'];
+
 /**
- * Runs statements with foreign keys in a file that has begun without them. Version 0.4.0 ran them without any action. So
- * an action hits a row only if `mayLoseRows` names its table, and the file does not deal with the referring rows itself.
+ * Runs a file that begins without foreign keys, and turns them on for some statements. Version 0.4.0 ran these without any
+ * action. So an action hits a row only if `mayLoseRows` names its table, and the file would be refused otherwise.
  */
 export class TurnedOnKeys {
-  readonly dangling: DanglingReferences;
   readonly #sql: InternalSql;
   readonly #script: SchemaScript;
+  /** Whether the keys count as on before the first pragma. */
+  readonly #isPlain: boolean;
   readonly #mayLoseRows: readonly string[];
-  readonly #violations: Violations;
+  readonly #violations: Violations | undefined;
+  readonly #compiler: WritesCompiler;
   readonly #triggers: LossTriggers;
-  /** Whether the file has left referring rows to an action. Trying out each further DELETE would take quadratic time. */
-  #reliesOnActions = false;
+  readonly #dangling: DanglingReferences;
+  /** Undefined until an action that `mayLoseRows` permits may have hit a row. */
+  #needsActions: boolean | undefined;
 
   constructor(
     sql: InternalSql,
     script: SchemaScript,
-    mayLoseRows: readonly string[],
-    violations: Violations,
+    isPlain: boolean,
+    mayLoseRows: readonly string[] = [],
+    violations?: Violations,
   ) {
-    this.dangling = new DanglingReferences(sql);
     this.#sql = sql;
     this.#script = script;
+    this.#isPlain = isPlain;
     this.#mayLoseRows = mayLoseRows;
     this.#violations = violations;
+    this.#compiler = new WritesCompiler(sql);
     this.#triggers = new LossTriggers(sql);
+    this.#dangling = new DanglingReferences(sql);
+  }
+
+  get isEverOn(): boolean {
+    return this.#script.statements.some((_, i) => this.#isOn(i));
   }
 
   /** Runs the statement at this position of the script with `execute`. */
-  run(position: number, writes: Writes, execute: () => void): void {
+  follow(position: number, execute: () => void): void {
+    const { statements } = this.#script;
+    const writes = this.#compiler.prepareFor(statements[position]);
+    this.#dangling.prepareFor(statements[position], writes);
+    if (this.#isOn(position)) this.#run(position, writes(), execute);
+    else execute();
+    const isLast = position === statements.length - 1;
+    if (isLast || !this.#isOn(position + 1)) this.#triggers.watch([]);
+    if (isLast) this.#dangling.check();
+  }
+
+  #isOn(position: number): boolean {
+    const { keyPragmas, statements } = this.#script;
+    return (keyPragmas[position].areOn ?? this.#isPlain) && classify(statements[position]).isDml;
+  }
+
+  #run(position: number, writes: Writes, execute: () => void): void {
     const { own, added, losses } = writes;
     const unasked = losses.filter(({ key }) => !mayLose(this.#mayLoseRows, key.child));
-    const watched = this.#reliesOnActions ? unasked : losses;
-    this.#triggers.watch(watched);
+    this.#triggers.watch(this.#needsActions ? unasked : losses);
     // The final check is enough for other statements, such as a rebuild's copy of rows that already violate a key.
     if (added.length === 0 && !own.some(({ action }) => action === ACTION.DELETE)) {
       execute();
       return;
     }
-    this.#violations.watch(added.map(({ first = '' }) => foldCase(first)));
+    this.#violations?.watch(added.map(({ first = '' }) => foldCase(first)));
     const refusal = this.#enforce(position, execute);
     if (refusal === undefined) return;
-    this.pause();
-    const hasChoice = watched.length > unasked.length && !this.dangling.follows(writes);
-    if (hasChoice && !resolvesReferences(this.#sql, refusal, this.#script.statements, position)) {
-      this.#reliesOnActions = true;
-      this.run(position, writes, execute);
-      return;
+    this.#triggers.watch([]);
+    if (this.#needsActions === undefined && unasked.length < losses.length) {
+      this.#needsActions = !this.#passesWithoutLosses(position);
+      this.#run(position, writes, execute);
+    } else {
+      this.#dangling.postpone(refusal, writes);
+      execute();
     }
-    this.dangling.postpone(refusal, writes);
-    execute();
   }
 
-  /** Call this before a statement runs without foreign keys, and after the last one. */
-  pause(): void {
-    this.#triggers.watch([]);
+  /** Tries the rest of the file without `mayLoseRows`, and rolls back. */
+  #passesWithoutLosses(start: number): boolean {
+    const { connection } = this.#sql;
+    const { statements } = this.#script;
+    const trial = new TurnedOnKeys(this.#sql, this.#script, this.#isPlain);
+    const counters = { ...connection.counters };
+    const passes = (statement: string, position: number): boolean => {
+      try {
+        trial.follow(position, () => executeCounted(connection, statement));
+        return true;
+      } catch (error) {
+        const isRefused = REFUSALS.includes(codeOf(error) ?? '') || isRejection(error);
+        if (isRefused && !connection.autocommit) return false;
+        const place = `statement ${position + 1} of ${statements.length} failed`;
+        throw statementFailure(error, place, statement, position);
+      }
+    };
+    try {
+      return inSavepoint(this.#sql, () =>
+        statements.every((each, i) => i < start || passes(each, i)),
+      );
+    } finally {
+      Object.assign(connection.counters, counters);
+    }
   }
 
   /** Returns the refusal if a key has stopped the statement, which SQLite has then undone. */
