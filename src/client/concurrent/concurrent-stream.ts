@@ -1,5 +1,6 @@
 import { codeOf, type LockReason, QuorateError, withResolvers } from '../../common/base/index.ts';
 import {
+  type CheckedTime,
   DraftScript,
   isDraftConflict,
   type RecordedStep,
@@ -26,6 +27,11 @@ import { deliver } from './step-results.ts';
 import { returnTicket, takeTicket } from './tickets.ts';
 
 const AT_LEADER = { write: false, readFrom: 'leader' } as const;
+/**
+ * Within the same second, showing the time is no conflict. That is worth a try if another attempt follows. Milliseconds
+ * would conflict until the last attempt, which holds the write lock from its start. Only retries pay for that check.
+ */
+const CHECKED_TIME = { first: 'none', retry: 'fractions', ordinary: 'seconds' } as const;
 const COMMIT = { write: true, readFrom: 'leader' } as const;
 
 /** A request that has been served, or sent under the write lock. The next one may follow it. */
@@ -44,8 +50,7 @@ export async function beginConcurrent(
   if (attempt === 'last') return beginLocked(context, options, begin, 'last-retry', call);
   const leader = await context.dispatcher.run(AT_LEADER, call, async (endpoint) => endpoint);
   if (leader.runsDrafts !== true) return beginLocked(context, options, begin, 'older-leader', call);
-  // Within the same second, showing the time is no conflict. That is worth a try if another attempt follows.
-  return new ConcurrentStream(context, leader, options, begin, attempt !== 'repeatable');
+  return new ConcurrentStream(context, leader, options, begin, CHECKED_TIME[attempt]);
 }
 
 function beginLocked(
@@ -80,7 +85,7 @@ class ConcurrentStream implements LinkStream {
     leader: Endpoint,
     options: StreamOptions,
     begin: RunRequest,
-    checksClock: boolean,
+    checksClock: CheckedTime,
   ) {
     this.#context = context;
     this.#leader = leader;

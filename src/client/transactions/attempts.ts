@@ -2,8 +2,8 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { QuorateError, quorateErrorOf } from '../../common/base/index.ts';
 import { isDraftConflict } from '../../common/drafts/index.ts';
 
-/** Whether a transaction will run again if it conflicts, or is the last of several runs, or neither can be relied on. */
-export type AttemptKind = 'repeatable' | 'last' | 'ordinary';
+/** The place of a run among several. Another follows if 'first' or 'retry' conflicts, which 'ordinary' cannot rely on. */
+export type AttemptKind = 'first' | 'retry' | 'last' | 'ordinary';
 
 /** A transaction that shows the time may conflict in every run, so it must not wait for a last one that is far off. */
 const REPEATABLE_MAX = 10;
@@ -109,9 +109,8 @@ function kindOfAttempt(
   // A transaction that pauses for a second cannot end within the second that it has shown. Waits for the database do not
   // count, or a queue for the write lock would feed itself.
   const isSlow = (transaction.pausedMs() ?? 0) >= 1_000;
-  return earlier >= REPEATABLE_MAX || isSlow || transaction.isTimeShort?.()
-    ? 'ordinary'
-    : 'repeatable';
+  if (earlier >= REPEATABLE_MAX || isSlow || transaction.isTimeShort?.()) return 'ordinary';
+  return earlier > 0 ? 'retry' : 'first';
 }
 
 /** Whether a transaction that was rolled back for this reason may succeed if it runs again. */

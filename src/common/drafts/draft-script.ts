@@ -86,8 +86,12 @@ export class DraftScript {
   /** Number of the transaction's ticket; 0 = it has none. */
   #ticket = 0;
 
-  /** Without `checksClock`, the draft may show the time, and conflicts if that has changed by its commit. */
-  constructor(context: ScriptContext, database: string, checksClock = true) {
+  /** The draft may show a time that it does not check, and conflicts if that has changed by its commit. */
+  constructor(
+    context: ScriptContext,
+    database: string,
+    checksClock: Step['checksClock'] = 'seconds',
+  ) {
     this.#firstStep = { ...SCHEMA_STEP, checksClock };
     this.#context = context;
     this.#database = database;
@@ -173,7 +177,8 @@ export class DraftScript {
     if (!isConflict) this.#ticket = 0;
     const { idUses, clock } = this.#context;
     // When a second ends, all drafts that have shown it conflict together. The write lock would only make them queue.
-    const mayBeClock = !this.#firstStep.checksClock && this.#second() !== this.#beganInSecond;
+    const mayBeClock =
+      this.#firstStep.checksClock !== 'seconds' && this.#second() !== this.#beganInSecond;
     if (!(isConflict && mayBeClock)) this.#rate?.record(isConflict, clock.now());
     idUses.record(this.#database, this.#insertedRows(), isConflict);
   }

@@ -29,6 +29,12 @@ import {
 import type { Shown } from './same-result.ts';
 import type { Ticket } from './ticket.ts';
 
+/** In the order of their numbers in the protocol. Version 0.4.0 reads 'fractions' as 'seconds', which checks more. */
+const CHECKED_TIMES = ['none', 'seconds', 'fractions'] as const;
+
+/** A draft takes the write lock rather than show a result that changes with each second, or within a second. */
+export type CheckedTime = (typeof CHECKED_TIMES)[number];
+
 /** One statement of a concurrent transaction. Integers in its parameters are bigints, and numbers are floats. */
 export interface Step extends StatementText {
   readonly rows: RowMode;
@@ -36,7 +42,7 @@ export interface Step extends StatementText {
   /** Set if the transaction has a ticket for the table into which this statement inserts. */
   readonly sequences?: Ticket['sequences'] | undefined;
   /** Set on a draft's first step if the transaction should take the write lock rather than show the time. */
-  readonly checksClock?: boolean | undefined;
+  readonly checksClock?: CheckedTime | undefined;
   /** Set if the statement has run before. It must then show the same again. */
   readonly shown?: Shown | undefined;
   /** The bytes that random() and randomblob() gave it then. */
@@ -141,7 +147,7 @@ const STEPS = listOf<Step>({
     writer
       .u8(shown === undefined ? 0 : 1)
       .u8(sequences === undefined ? 0 : 1)
-      .u8(step.checksClock ? 1 : 0)
+      .u8(CHECKED_TIMES.indexOf(step.checksClock ?? 'none'))
       .zeros(3);
     writeString(writer, sql);
     writeParameters(writer, parameters, true);
@@ -157,7 +163,7 @@ const STEPS = listOf<Step>({
       throw new DecodeError('a step has an unknown mode or format of rows');
     const hasRun = reader.u8() !== 0;
     const hasTicket = reader.u8() !== 0;
-    const checksClock = reader.u8() !== 0;
+    const checksClock = CHECKED_TIMES.at(reader.u8()) ?? 'seconds';
     reader.skip(3);
     const sql = readName(reader);
     const parameters = readParameters(reader);

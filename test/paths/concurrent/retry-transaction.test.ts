@@ -113,6 +113,22 @@ test('a transaction that shows the time and pauses for over a second runs only t
   }
 });
 
+test('orders that show milliseconds do not hold the write lock while they wait', async () => {
+  const work = (tx: Transaction) =>
+    tx
+      .query('select 1')
+      .then(() => stack.sleep(400))
+      .then(() => stamped(2, "unixepoch('subsec')")(tx));
+  const ways = [
+    () => retryTransaction(() => shop.transaction(work, { mode: 'concurrent' })),
+    () => shop.transaction(work, { mode: 'concurrent', retries: 3 }),
+  ];
+  const orders = Array.from({ length: 120 }, (_, i) => stack.sleep(50 * i).then(ways[i % 2]));
+  await stack.run(Promise.all(orders));
+  expect(runs).toBe(240);
+  expect(await stack.run(shop.query('select x from t'))).toHaveLength(120);
+});
+
 test('waiting for the write lock is no reason to take it in the next run', async () => {
   const holder = await stack.run(shop.transaction('write'));
   await stack.run(add(holder));
@@ -126,8 +142,10 @@ test('waiting for the write lock is no reason to take it in the next run', async
 test.for([2_000, 6_000])(
   'retries that show the time leave one attempt under the lock within %i ms',
   async (timeoutMs) => {
+    // This conflicts in every run, but the check for milliseconds does not notice it.
+    const time = "unixepoch() || '/' || (substr(strftime('%f'), 4) % 500)";
     await stack.run(
-      shop.transaction(stamped(800, "unixepoch('subsec')"), {
+      shop.transaction(stamped(800, time), {
         mode: 'concurrent',
         retries: 10,
         timeoutMs,

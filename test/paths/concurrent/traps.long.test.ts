@@ -330,9 +330,10 @@ describe('a callback', () => {
         let runs = 0;
         const stamp = async (tx: Transaction): Promise<unknown[]> => {
           runs++;
+          // This conflicts in every run, but the check for milliseconds does not notice it.
           const shown = await column(
             tx,
-            "insert into seat values ('a', unixepoch('subsec')) returning who",
+            "insert into seat values ('a', unixepoch() || '/' || (substr(strftime('%f'), 4) % 500)) returning who",
           );
           await stack.sleep(100);
           return shown;

@@ -207,20 +207,21 @@ export class Draft {
     const results: StepResult[] = [];
     let bytes = 0;
     for (const step of steps) {
-      const { shown, checksClock } = step;
-      if (checksClock) this.#clockCheck ??= new ClockCheck(clock, () => this.#secondConnection());
+      const { shown, checksClock = 'none' } = step;
+      if (checksClock !== 'none')
+        this.#clockCheck ??= new ClockCheck(clock, checksClock, () => this.#secondConnection());
       if (shown !== undefined) {
-        const { result, isRead } = clock.during(0, () => replayStep(connection, step, shown));
+        const { result, readMs } = clock.during(() => replayStep(connection, step, shown));
         rowids.push(result);
-        this.#clockCheck?.add({ ...step, shown }, isRead);
+        this.#clockCheck?.add({ ...step, shown }, readMs);
         continue;
       }
-      const { result, isRead } = clock.during(0, () => runStep(connection, step, !isFastPath));
-      this.#clockCheck?.add(withResult(step, result), isRead);
+      const { result, readMs } = clock.during(() => runStep(connection, step, !isFastPath));
+      this.#clockCheck?.add(withResult(step, result), readMs);
       results.push(result);
       bytes += result.rows.reduce((sum, { length }) => sum + length, result.random.length);
       if (bytes > LIMITS.concurrentBytes) throw new NeedsLock('size');
-      const mayCountByTime = isRead && classify(step.sql).kind !== 'insert';
+      const mayCountByTime = readMs !== undefined && classify(step.sql).kind !== 'insert';
       if (result.rows.length > 0 || mayCountByTime) this.#clockCheck?.verify();
       if (result.failure === undefined) continue;
       // A limit of a fast path can cause any error but a violated constraint.
