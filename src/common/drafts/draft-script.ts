@@ -12,7 +12,14 @@ import type { ConflictRate, Contention } from './contention.ts';
 import type { DraftAnswer, StepResult } from './draft-answer.ts';
 import type { IdUses, InsertedRows } from './id-uses.ts';
 import { type Shown, shownOf } from './same-result.ts';
-import { bytesOf, encodeSteps, lockReasonOf, SCHEMA_STEP, type Step } from './step.ts';
+import {
+  bytesOf,
+  type CheckedTime,
+  encodeSteps,
+  lockReasonOf,
+  SCHEMA_STEP,
+  type Step,
+} from './step.ts';
 import { type Ticket, type TicketRequest, ticketReturn } from './ticket.ts';
 
 const LABEL_LENGTH_MAX = 512;
@@ -87,11 +94,7 @@ export class DraftScript {
   #ticket = 0;
 
   /** The draft may show a time that it does not check, and conflicts if that has changed by its commit. */
-  constructor(
-    context: ScriptContext,
-    database: string,
-    checksClock: Step['checksClock'] = 'seconds',
-  ) {
+  constructor(context: ScriptContext, database: string, checksClock: CheckedTime = 'seconds') {
     this.#firstStep = { ...SCHEMA_STEP, checksClock };
     this.#context = context;
     this.#database = database;

@@ -20,8 +20,8 @@ interface Kept {
  *     … DROP TABLE account; …
  *     INSERT INTO balance SELECT id, 0 FROM account;
  *
- * A seed has the same statements. But if it adds fewer rows than the cascade deletes, 0.4.0 has refused it, so no
- * migration relies on that.
+ * A seed has the same statements. But if it adds fewer rows than the cascade deletes, 0.4.0 has refused it
+ * without `mayLoseRows`, so it cannot rely on the cascade.
  */
 export class RefilledTables {
   readonly #sql: InternalSql;

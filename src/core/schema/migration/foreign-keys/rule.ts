@@ -120,7 +120,8 @@ export class ForeignKeyRule {
       else if (this.#turnedOn) this.#turnedOn.follow(position, execute);
       else this.#sql.connection.withoutForeignKeys(execute);
     } catch (error) {
-      throw (isDuplicate(error) && this.#refilled.collisionOf(statement)) || error;
+      if (!isDuplicate(error)) throw error;
+      throw this.#refilled.collisionOf(statement) ?? error;
     }
   };
 
