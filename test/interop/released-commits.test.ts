@@ -371,7 +371,13 @@ describe.each(RELEASES)('commit $commit', (tested) => {
           // A transaction that began under the previous leader may conflict.
           const options = { mode: 'concurrent', retries: 3 } as const;
           await client.transaction((tx) => tx.execute('insert into t values (?)', [id]), options);
-          concurrent.push(id);
+          // Its retry asks for the check for milliseconds, which earlier releases do not know.
+          const stamp = "insert into t values (? || unixepoch('subsec')) returning id";
+          const [stamped] = await client.transaction(
+            (tx) => tx.query<{ id: string }>(stamp, [id]),
+            options,
+          );
+          concurrent.push(id, stamped.id);
           await progress();
         }
       }
