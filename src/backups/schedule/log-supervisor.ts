@@ -84,6 +84,8 @@ export class LogSupervisor {
   #staged: ArchivedFile | undefined;
   /** The newest backup as it was last listed, and when all its files were. */
   #listed: { readonly archive: Archive; readonly fullyAt: number } | undefined;
+  /** The backup of the last finished check. A listing lowers the lag only when its history has been compared too. */
+  #checked: Newest | undefined;
   /** The last entry that a restore would have, according to the last listing. No archiver's word counts here. */
   #confirmed = 0;
   #confirmedAt = 0;
@@ -153,8 +155,9 @@ export class LogSupervisor {
     const { at, failure } = this.#answer;
     const isSilent = this.#now - Math.max(at, this.#hasDataSince ?? 0) > LAG_MAX_MS;
     if (!isLate && !isSilent && lostIn === undefined) return '';
-    const isUnchecked = this.#listed === undefined && this.#stall === undefined && failure === '';
-    if (isUnchecked && !isSilent) return NOT_CHECKED_YET;
+    const isChecked = this.#listed !== undefined && this.#checked === this.#newest;
+    const hasCause = this.#stall !== undefined || failure !== '' || isSilent;
+    if (!isChecked && !hasCause) return NOT_CHECKED_YET;
     const why =
       (this.#stall && `${this.#stall.why}. A new backup will be made`) ||
       this.#current?.archiver.problem ||
@@ -280,6 +283,7 @@ export class LogSupervisor {
     const restorable = typeof found === 'string' ? 0 : await this.#restorable(found, signal);
     const isProven = typeof found !== 'string' && (await this.#judge(found, isFirstTurn, signal));
     if (this.#newest !== newest || signal.aborted) return;
+    this.#checked = newest;
     const verdict = this.#judged?.verdict;
     if (typeof found !== 'string') {
       this.#confirmedAt = this.#now;
