@@ -148,6 +148,9 @@ test.each([
   ['the next log file reveals that the only one was deleted (KEPT)', 9_700_596],
   ['old backups are removed while a member with a slow clock uploads one (KEPT)', 9_700_618],
   ['a backup has no log yet, and the previous manifest is damaged (SAVED)', 9_700_690],
+  ['the end of the log is only in the previous folder, and is cut off (SAVED)', 9_700_761],
+  ['the end of the log is only in the previous folder, and is emptied (SAVED)', 9_700_876],
+  ['a member reports between listing a new backup and comparing its log (INTACT)', 9_700_784],
 ])(
   'a recorded seed: %s',
   async (_, seed) => {

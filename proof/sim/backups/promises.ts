@@ -13,6 +13,8 @@ const LAG_MAX_MS = 30_000;
 const TICKS_MS = 2_500;
 /** Finds the backup and the recommended time in the error about a gap. */
 const GAP_REMEDY = /the backup (\S+) has a gap .*? --at (\S+Z)/;
+/** Finds the backup, the file and the recommended time in the error about a damaged log file. */
+const DAMAGE_REMEDY = /^(\S+): (log-\S+) is damaged .*? --at (\S+Z)/;
 
 export interface AcknowledgedWrite {
   readonly id: number;
@@ -149,7 +151,7 @@ export class BackupPromises {
     const { version, ids: before } = this.#restored;
     if (version === bucket.version) return;
     this.restores++;
-    const restored = await this.restore().catch((error) => {
+    const restored = await this.#restoreNewest().catch((error) => {
       if (before === undefined) return undefined;
       // If somebody has deleted the last log file, only the next one reveals the gap. The remedy must then lose nothing.
       const [, folder = '', at = ''] = GAP_REMEDY.exec(messageOf(error)) ?? [];
@@ -165,6 +167,21 @@ export class BackupPromises {
         `the write at ${lost.index} was in the backups, and no longer is`,
       );
     this.#restored = { version: bucket.version, ids };
+  }
+
+  /**
+   * Just after a backup, the previous folder can have the only copy of the last entries. If somebody has damaged that
+   * file, a restore must refuse. The promises then apply to the time that it recommends.
+   */
+  #restoreNewest(): Promise<Restored> {
+    return this.restore().catch((error: unknown) => {
+      const [, backup, file, at = ''] = DAMAGE_REMEDY.exec(messageOf(error)) ?? [];
+      const isInOtherFolder = [...this.damaged].some(
+        ([folder, damaged]) => folder !== backup && damaged === file,
+      );
+      if (!isInOtherFolder) throw error;
+      return this.restore(Date.parse(at));
+    });
   }
 
   /** SAVED: a restore has every write that was acknowledged before the time that a member names. */
