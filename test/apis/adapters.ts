@@ -177,6 +177,7 @@ export function adapterApis(node: QuorateNode): readonly Api[] {
   };
   return Object.entries(apis).map(([name, open]) => ({
     name,
+    settlesOutcomes: open === openSqlite3,
     open: (database) => open(node, database),
   }));
 }

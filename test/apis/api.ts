@@ -19,6 +19,8 @@ export interface Api {
   readonly name: string;
   /** A statement that fails leaves nothing behind, whatever SQLite would leave. */
   readonly isAtomic?: boolean;
+  /** The same, but only outside a transaction, as with the option `settleOutcomes`. */
+  readonly settlesOutcomes?: boolean;
   /** DROP TABLE leaves the rows of other tables alone, with or without a setting. */
   readonly sparesOthers?: boolean;
   open(database: string): Promise<ApiSession>;

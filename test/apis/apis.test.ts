@@ -72,6 +72,14 @@ test('BEGIN IMMEDIATE in an open transaction is refused through every interface,
   }
 });
 
+test('OR FAIL keeps the earlier rows through every adapter, unless it settles a lone statement', async () => {
+  const update = "update or fail parent set name = 'd' where id >= 1";
+  for (const api of adapterApis(node)) {
+    await compare(api, fresh(), [update], count);
+    await compare(api, fresh(), ['begin', update, 'commit'], count);
+  }
+});
+
 /** Of a column that a migration has yet to add, or a misspelt one. */
 const MISSING = [
   `delete from item where "missing" <> 'no'`,

@@ -88,7 +88,7 @@ const COMMIT = /^(?:commit|end)/i;
 
 /** Runs one statement on both. Returns the code of a refusal. */
 async function step(
-  { isAtomic = false }: Api,
+  { isAtomic = false, settlesOutcomes = false }: Api,
   session: ApiSession,
   sqlite: PlainSqlite,
   sql: string,
@@ -107,7 +107,8 @@ async function step(
   let expected: Result | undefined;
   let reason = '';
   try {
-    expected = isAtomic ? sqlite.runWhole(sql) : sqlite.run(sql);
+    const isWhole = isAtomic || (settlesOutcomes && !sqlite.inTransaction);
+    expected = isWhole ? sqlite.runWhole(sql) : sqlite.run(sql);
   } catch (error) {
     reason = String(error);
     const code = PRIMARY[Number(Reflect.get(error as object, 'resultCode')) & 255] ?? '?';
