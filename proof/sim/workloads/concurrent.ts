@@ -95,9 +95,9 @@ export class Concurrent implements Workload {
       random.float() < HABIT_SHARE ? HABITS[randomBelow(random, HABITS.length)] : 'plain';
     const way = random.float();
     const retries = way < 0.15 || random.float() < 0.5 ? 0 : 1 + randomBelow(random, 3);
-    // Drawn beforehand, since a transaction may read a version as old as its BEGIN.
+    // Drawn beforehand, since a transaction may read a version as old as its BEGIN. Conflicts have retries of their own.
     const attempts = Array.from(
-      { length: retries + 1 },
+      { length: 2 * retries + 1 },
       (): Attempt => ({ token: ++this.#lastToken, part: other.part(actor) }),
     );
     const caller = new AbortController();
