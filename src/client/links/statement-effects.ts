@@ -1,5 +1,5 @@
 import { QuorateError } from '../../common/base/index.ts';
-import { classify, isOn, splitStatements } from '../../common/sql/index.ts';
+import { CONNECTION_SETTINGS, classify, isOn, splitStatements } from '../../common/sql/index.ts';
 import type { DatabaseRequest, RunRequest } from './link.ts';
 
 /* Predicts from SQL text what a statement does. Unclear statements count as writes that change connection state. */
@@ -129,18 +129,6 @@ export function temporaryNames(request: RequestStatements): string[] {
   });
 }
 
-/** Pragmas that change how later statements on the same connection behave, with their defaults in C dqlite. */
-const SETTINGS: ReadonlyMap<string, boolean> = new Map([
-  ['foreign_keys', true],
-  ['recursive_triggers', false],
-  ['ignore_check_constraints', false],
-  ['case_sensitive_like', false],
-  ['defer_foreign_keys', false],
-  ['query_only', false],
-  ['legacy_alter_table', false],
-  ['reverse_unordered_selects', false],
-]);
-
 /** Whether a statement may leave state on its connection: a pragma, an attached database or a temporary object. */
 export function leavesState(sql: string): boolean {
   const { kind, target } = classify(sql);
@@ -173,6 +161,6 @@ export function concernsConnection(sql: string): boolean {
   const statement = classify(sql);
   if (statement.pragma === undefined) return leavesState(sql) || statement.readsCounters();
   const { name, value } = statement.pragma;
-  const usual = SETTINGS.get(name);
+  const usual = CONNECTION_SETTINGS.get(name);
   return usual !== undefined && value !== undefined && isOn(value) !== usual;
 }

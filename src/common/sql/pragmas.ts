@@ -69,3 +69,15 @@ function wholeNumber(text: string): number {
   const number = Number.parseInt(text, 10);
   return number > 0 && number < 2 ** 31 ? number : 0;
 }
+
+/** Pragmas that change how later statements on the same connection behave, with their defaults in C dqlite. */
+export const CONNECTION_SETTINGS: ReadonlyMap<string, boolean> = new Map([
+  ['foreign_keys', true],
+  ['recursive_triggers', false],
+  ['ignore_check_constraints', false],
+  ['case_sensitive_like', false],
+  ['defer_foreign_keys', false],
+  ['query_only', false],
+  ['legacy_alter_table', false],
+  ['reverse_unordered_selects', false],
+]);

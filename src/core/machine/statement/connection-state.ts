@@ -1,5 +1,5 @@
 import { type Classification, classify } from '../../../common/sql/index.ts';
-import type { Connection } from '../../engine/index.ts';
+import { type Connection, setting } from '../../engine/index.ts';
 
 /**
  * Pragmas that tune SQLite but never change its answers or the stored data. Clients send them once at startup, and
@@ -31,18 +31,6 @@ export function losesState(connection: Connection, sql: string): boolean {
     statement.release();
   }
   return setting(connection, pragma) !== before;
-}
-
-/** Returns the value of a pragma; undefined = SQLite does not know it. */
-function setting(connection: Connection, pragma: string): unknown {
-  // `case_sensitive_like` cannot be read back, so test how LIKE behaves instead.
-  const sql = pragma === 'case_sensitive_like' ? "SELECT 'a' NOT LIKE 'A'" : `PRAGMA "${pragma}"`;
-  const statement = connection.prepare(sql);
-  try {
-    return statement?.step() === true ? statement.value(0) : undefined;
-  } finally {
-    statement?.release();
-  }
 }
 
 /** Returns the name of a pragma of the main database or of the connection; undefined for any other statement. */

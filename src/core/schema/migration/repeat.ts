@@ -13,7 +13,7 @@ import { readCatalog } from './catalog.ts';
 import { watchSafety } from './checks/safety.ts';
 import { keepChangesExact } from './column-change/steps.ts';
 import { ForeignKeyRule } from './foreign-keys/rule.ts';
-import { runScript } from './schema-transaction.ts';
+import { runScript } from './run-script.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 
 const REPEATABLE = 'repeatable';

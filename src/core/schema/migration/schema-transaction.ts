@@ -1,4 +1,4 @@
-import { type Clock, QuorateError } from '../../../common/base/index.ts';
+import type { Clock } from '../../../common/base/index.ts';
 import {
   type BatchSpecification,
   type BrokenStatement,
@@ -14,7 +14,7 @@ import {
   schemaScript,
 } from '../../../common/migration-rules/index.ts';
 import { firstKeyword, type Rename, splitStatements } from '../../../common/sql/index.ts';
-import type { Connection, DoubleQuotes, InternalSql } from '../../engine/index.ts';
+import type { Connection, InternalSql } from '../../engine/index.ts';
 import { type BatchReport, type RangeChange, runBackfill, runStep } from './backfill.ts';
 import { type Catalog, type ForeignKey, readCatalog } from './catalog.ts';
 import { EmptiedColumns } from './checks/emptied-columns.ts';
@@ -25,7 +25,6 @@ import {
   refuseUndoingLater,
 } from './checks/late-contract.ts';
 import { LostColumns } from './checks/lost-columns.ts';
-import { refuseCopyOfMissingColumn } from './checks/missing-columns.ts';
 import { runChecks, watchSafety } from './checks/safety.ts';
 import { fillChange } from './column-change/fill.ts';
 import {
@@ -45,8 +44,7 @@ import {
   stepBetween,
 } from './judgement/schema-steps.ts';
 import { putRow } from './put-row.ts';
-import { executeCounted, statementFailure } from './query.ts';
-import { RecreatedObjects } from './recreated-objects.ts';
+import { runScript, type ScriptCursor } from './run-script.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { TableTracker } from './table-tracker.ts';
 
@@ -133,40 +131,6 @@ export function applyScript(context: MigrationContext, script: SchemaScript): Mi
   return transaction.finish();
 }
 
-/** Runs a migration's statements, which may not write to Quorate's internal tables. Throws MIGRATION_FAILED. */
-export function runScript(
-  sql: InternalSql,
-  name: string,
-  script: SchemaScript,
-  quotes?: DoubleQuotes,
-  follow = (_statement: string, execute: () => void, _position: number): void => execute(),
-): void {
-  const { statements, pragmas } = script;
-  const recreated = new RecreatedObjects(sql, script);
-  sql.asUser((connection) => {
-    for (const [i, statement] of statements.entries()) {
-      for (const pragma of pragmas.get(i) ?? []) connection.execute(pragma);
-      recreated.prepareFor(i);
-      const execute = (): void => {
-        try {
-          executeCounted(connection, statement, quotes);
-          if (quotes === 'names-and-texts') refuseCopyOfMissingColumn(sql, statement);
-        } catch (error) {
-          const place = `${name}: statement ${i + 1} of ${statements.length} failed`;
-          throw statementFailure(error, place, statement, i);
-        }
-      };
-      follow(statement, execute, i);
-    }
-    recreated.finish(name);
-  });
-  if (!sql.connection.autocommit) return;
-  throw new QuorateError(
-    'MIGRATION_FAILED',
-    `${name} ended its own transaction, which a migration must not do`,
-  );
-}
-
 /** Runs one batch of a backfill inside an open write transaction. The last batch completes the migration. */
 export function applyBatch(
   context: MigrationContext,
@@ -246,7 +210,7 @@ export class SchemaTransaction {
   }
 
   /** Runs one statement of the migration's SQL with `execute`, and notes what it does. */
-  readonly follow = (statement: string, execute: () => void, position: number): void => {
+  readonly follow = (statement: string, execute: () => void, cursor: ScriptCursor): void => {
     this.context.onStatement?.(statement);
     if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
@@ -256,7 +220,7 @@ export class SchemaTransaction {
       this.#emptiedColumns.prepareFor(statement);
       this.#lostColumns.follow(statement, tracked);
     };
-    this.#compatibility.attempt(() => this.#keys.follow(statement, watched, position));
+    this.#compatibility.attempt(() => this.#keys.follow(statement, watched, cursor));
     this.context.prepared?.after(this.context.store.sql, statement);
   };
 

@@ -4,8 +4,9 @@ import { find, foldCase, LOGGED, quoteIdentifier, wordsOf } from '../../../commo
 import { type InternalSql, orSqlError } from '../../engine/index.ts';
 import { type Catalog, type ForeignKey, readCatalog } from '../migration/catalog.ts';
 import { namesInExpression } from '../migration/generated-columns.ts';
+import { runScript } from '../migration/run-script.ts';
 import { createObjects, scratchPages, withScratch } from '../migration/schema-copy.ts';
-import { prepare, runScript } from '../migration/schema-transaction.ts';
+import { prepare } from '../migration/schema-transaction.ts';
 import { Obstacle, refuseIf } from './obstacle.ts';
 import { addedValue, ScriptEffects, type TableEffect } from './script-effects.ts';
 import { type ColumnShape, type IndexShape, shapeOf, type TableShape } from './table-shape.ts';

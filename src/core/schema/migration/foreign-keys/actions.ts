@@ -76,17 +76,19 @@ export class WritesCompiler {
     this.#sql = sql;
   }
 
-  /** Call this before each statement. The returned function compiles it. */
+  /** Call this before each statement. The returned function compiles it, at most once. */
   prepareFor(statement: string): () => Writes {
-    if (!classify(statement).isDml) {
-      this.#possible = undefined;
-      return () => writesOf(this.#sql, statement);
-    }
+    const { isDml } = classify(statement);
+    if (!isDml) this.#possible = undefined;
     const possible = (): readonly Loss[] => {
       this.#possible ??= possibleLosses(this.#sql);
       return this.#possible;
     };
-    return () => writesOf(this.#sql, statement, possible);
+    let writes: Writes | undefined;
+    return () => {
+      writes ??= writesOf(this.#sql, statement, isDml ? possible : undefined);
+      return writes;
+    };
   }
 }
 
@@ -185,8 +187,9 @@ export class LossTriggers {
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       const { cause, statementIndex } = error;
-      const { message } = cause instanceof QuorateError ? cause : error;
-      const hit = this.#losses.find((_, i) => message === nameOf(i));
+      const hit = this.#losses.find(
+        (_, i) => cause instanceof QuorateError && cause.message === nameOf(i),
+      );
       if (hit === undefined) throw error;
       const why = `${lossText(hit)}: ${remedy(hit)}`;
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why, { statementIndex });

@@ -1,12 +1,18 @@
-import { namesOf } from '../../../../common/migration-rules/index.ts';
+import { DEFINING } from '../../../../common/migration-rules/index.ts';
 import {
   type Change,
   changeOf,
-  droppedTable,
   find,
+  firstKeyword,
   foldCase,
+  nameAt,
+  type Word,
   wordsOf,
 } from '../../../../common/sql/index.ts';
+import { ACTION, type AuthorizerRequest, type InternalSql } from '../../../engine/index.ts';
+import { accessRequests } from '../judgement/compile.ts';
+import type { ScriptCursor } from '../run-script.ts';
+import { passes } from './passes.ts';
 
 /** The rows of one table. They keep their identity when the table is renamed, and a new table of that name has others. */
 export interface Rows {
@@ -31,7 +37,7 @@ export interface Rows {
  *     INSERT INTO role SELECT * FROM saved;
  */
 export class Lineage {
-  readonly #tables = new Map<string, Rows>();
+  #tables = new Map<string, Rows>();
 
   /** Returns the rows of the table that has this name now, in lower case. */
   of(table: string): Rows {
@@ -46,20 +52,24 @@ export class Lineage {
   }
 
   /**
-   * Whether the rows that `drop` removes will be in `table` after a file's `statements`. The later ones cannot be compiled
-   * yet, so each counts as reading all the tables that it names.
+   * Whether the rows of `dropped`, which a file is about to drop, get into `table`. To let SQLite compile the later
+   * statements, the file's definitions are tried out.
    */
-  willReturn(table: string, drop: string, statements: readonly string[]): boolean {
-    const rows = this.of(foldCase(droppedTable(drop) ?? ''));
-    const copies = new Set(
-      [...this.#tables].flatMap(([name, { sources }]) => (sources.has(rows) ? name : [])),
-    );
-    for (const statement of statements) {
-      if (copies.has(table)) break;
-      const target = namesOf(statement).some((name) => copies.has(name)) && targetOf(statement);
-      if (target) copies.add(target);
-    }
-    return copies.has(table);
+  willReturn(sql: InternalSql, dropped: string, table: string, cursor: ScriptCursor): boolean {
+    const future = new Lineage();
+    future.#tables = structuredClone(this.#tables);
+    const rows = future.of(dropped);
+    const hasReturned = (): boolean => future.of(table).sources.has(rows);
+    if (hasReturned()) return true;
+    cursor.tryRest((statement, execute) => {
+      if (hasReturned()) return;
+      const words = wordsOf(statement);
+      future.follow(changeOf(words), sourcesOf(sql, statement, words));
+      if (!DEFINING.has(firstKeyword(statement))) return;
+      // A failure is ignored: a unique index, for example, may need the changes of rows that are left out here.
+      passes(sql, () => sql.connection.withoutForeignKeys(execute));
+    });
+    return hasReturned();
   }
 
   /** Call this for each statement, with the tables whose values it selects. */
@@ -93,12 +103,17 @@ export class Lineage {
   }
 }
 
-/** Returns the table or view to which a statement gives the rows of others, unlike a seed with VALUES. */
-function targetOf(statement: string): string | undefined {
-  const words = wordsOf(statement);
-  const change = changeOf(words);
-  if (change.kind === 'rename-table') return change.to;
-  if (change.kind === 'create-view') return change.name;
-  if (change.kind !== 'insert' && change.kind !== 'create-table') return undefined;
-  return find(words, ['from']) >= 0 ? change.table : undefined;
+/** Returns the tables whose values a statement selects. */
+export function sourcesOf(sql: InternalSql, statement: string, words: readonly Word[]): string[] {
+  if (find(words, ['select']) < 0) return [];
+  const read = tablesRead(accessRequests(sql.connection, statement));
+  // The authorizer misses what `INSERT … SELECT * FROM` copies as a whole.
+  const all = find(words, ['*', 'from']);
+  return [...new Set(all < 0 ? read : [...read, nameAt(words, all + 2).name])];
+}
+
+export function tablesRead(requests: readonly AuthorizerRequest[]): string[] {
+  return requests.flatMap(({ action, first = '', second }) =>
+    action === ACTION.READ && second ? foldCase(first) : [],
+  );
 }

@@ -291,6 +291,48 @@ describe('a file that may lose referring rows', () => {
     expect(run(firstStep(action, THIRD), sql)).toBe(expected);
   });
 
+  it.each([
+    `create view shown as select * from member; pragma legacy_alter_table = off; ${PURGE + MERGE}
+      pragma legacy_alter_table = on; ${rebuildMember()}`,
+    `${PURGE} update member set role = 1 where name like 'BOB'; pragma case_sensitive_like = on`,
+    `pragma legacy_alter_table = off; create view shown as select * from member; ${PURGE + MERGE}
+      alter table member rename to person; drop view shown; create view shown as select * from person;
+      alter table person rename to member; pragma legacy_alter_table = on; select * from shown`,
+  ])('has each pragma from its own place on: %s', (sql) => {
+    expect(run(firstStep('cascade'), sql)).toBe('11');
+  });
+
+  it('has its constraints checked until it turns them off', () => {
+    const first = firstStep('cascade', 'create table checked (n check (n > 0))');
+    const sql = `${PURGE + MERGE}
+      insert or ignore into checked values (0), (1); pragma ignore_check_constraints = on`;
+    expect(run(first, sql, 'select count(*) from checked')).toBe(1);
+  });
+
+  it('does not cascade to make the option recreate succeed', () => {
+    const first = firstStep('cascade', 'create unique index one on member (role)');
+    const sql = `-- quorate: recreate=member\n${OFF + rebuildMember('references role on delete cascade')}`;
+    expect(outcome('file', first, sql + ON + PURGE + MERGE, losing('*'))).toBe('MIGRATION_FAILED');
+  });
+
+  it('changes nothing if its time runs out, and does not cascade for that reason', () => {
+    const slow =
+      'with recursive c(n) as (select 1 union all select n + 1 from c where n < 200000) select max(n) from c;';
+    const sql = OFF + ON + PURGE + slow + MERGE;
+    const release = new Release(firstStep('cascade'), { name: '0002', kind: 'breaking', sql });
+    const cluster = new SchemaCluster();
+    cluster.register('1', release);
+    cluster.migrate(release, '0001');
+    const { clock } = cluster.world;
+    clock.tickMs = 1;
+    const late = cluster.migrate(release, '0002', { ...losing('*'), stallMs: 50 });
+    clock.tickMs = 0;
+    expect([late.code, cluster.look(MEMBERS)]).toEqual(['MIGRATION_STALL', '12']);
+    clock.advance(10_000);
+    const { code } = cluster.migrate(release, '0002', losing('*'));
+    expect([code, cluster.look(MEMBERS)]).toEqual(['done', '11']);
+  });
+
   it('keeps a subtree that it moves after deleting its root', () => {
     const tree = `create table folder (id integer primary key, parent references folder on delete cascade);
       insert into folder values (1, null), (2, 1), (3, 2), (4, 3)`;
@@ -348,13 +390,25 @@ describe('a referring table that is filled again without being read', () => {
 
 it.each([
   ['insert into role select * from other', '--'],
+  ['insert into role select id, name as archive from other', '--'],
+  ["insert into role select * from other where name <> 'archive'", '--'],
+  [
+    'drop table archive; create table archive as select * from other; insert into role select * from archive',
+    '--',
+  ],
   ['insert into role select * from archive', '12'],
+  ['insert into role select all * from main.archive', '12'],
+  ['insert into role (id) select rowid from archive', '12'],
+  ['with kept as (select * from archive) insert into role select * from kept', '12'],
+  ['create temp table copy as select * from archive; insert into role select * from copy', '12'],
   ['alter table archive rename to moved; insert into role select * from moved', '12'],
   ['create view shown as select * from archive; insert into role select * from shown', '12'],
 ])('a file rebuilds an archived table only from its own rows: %s', (refill, expected) => {
   const other = `create table other ${ROLE}; insert into other values (1, 'a'), (2, 'b')`;
   const sql = `${ARCHIVE} create table role ${ROLE}; ${refill}`;
-  expect(outcome('file', firstStep('set null', other), sql, losing('role'))).toBe(expected);
+  expect(outcome('file', firstStep('set null', other), sql, losing('role', 'archive'))).toBe(
+    expected,
+  );
 });
 
 it('the statements of a seed share their triggers', () => {

@@ -19,6 +19,7 @@ import { type Catalog, type ForeignKey, readForeignKeys } from '../catalog.ts';
 import { writingWords } from '../checks/affected-tables.ts';
 import { namesRemoval } from '../checks/row-counts.ts';
 import { LENIENT_REMEDY } from '../query.ts';
+import type { ScriptCursor } from '../run-script.ts';
 import type { NewNames } from '../table-tracker.ts';
 import { bothReadings, ifIntended, LossTriggers, WritesCompiler, writesOf } from './actions.ts';
 import { ClearedReferences } from './cleared-references.ts';
@@ -106,18 +107,12 @@ export class ForeignKeyRule {
     return this.#beginsOn || this.#turnedOn?.isEverOn === true;
   }
 
-  /** Runs the statement at this position of the script with `execute`. */
-  readonly follow = (statement: string, execute: () => void, position: number): void => {
-    const { keyPragmas = [], rebuilds = [], statements = [] } = this.#script ?? {};
-    const isRebuild = rebuilds.some(
-      ({ table, dropped }) =>
-        dropped === position &&
-        (!this.#beginsOn || this.#lineage.willReturn(table, statement, statements)),
-    );
-    const isOff = keyPragmas[position].areOn === false;
+  /** Runs the script's current statement with `execute`. */
+  readonly follow = (statement: string, execute: () => void, cursor: ScriptCursor): void => {
+    const isOff = this.#script?.keyPragmas[cursor.position].areOn === false;
     try {
-      if (this.#decide(statement, isOff, isRebuild && !this.#options.lenient)) execute();
-      else if (this.#turnedOn) this.#turnedOn.follow(position, execute);
+      if (this.#decide(statement, isOff, cursor)) execute();
+      else if (this.#turnedOn) this.#turnedOn.follow(cursor, execute);
       else this.#sql.connection.withoutForeignKeys(execute);
     } catch (error) {
       if (!isDuplicate(error)) throw error;
@@ -132,7 +127,7 @@ export class ForeignKeyRule {
     this.#pragmas = keyPragmasAfter(this.#pragmas, statement);
     const obeysPragma = !this.#options.lenient || droppedTable(statement) !== undefined;
     const isOff = obeysPragma && this.#pragmas.areOn === false;
-    this.#sql.connection.setForeignKeys(this.#decide(statement, isOff, true) ? 1 : 0);
+    this.#sql.connection.setForeignKeys(this.#decide(statement, isOff) ? 1 : 0);
     this.#previous = statement;
   }
 
@@ -173,13 +168,12 @@ export class ForeignKeyRule {
   }
 
   /** Returns whether SQLite enforces foreign keys for a statement, and prepares the checks that it needs. */
-  #decide(statement: string, isOff: boolean, mayBeRebuild: boolean): boolean {
+  #decide(statement: string, isOff: boolean, cursor?: ScriptCursor): boolean {
     const { isDml } = classify(statement);
     const writes = this.#compiler.prepareFor(statement);
     const dropped = droppedTable(statement);
-    const drop =
-      mayBeRebuild && dropped !== undefined ? this.#drops.identify(foldCase(dropped)) : undefined;
-    const isSpared = !isOff && drop !== undefined && this.#spares(statement, drop);
+    const drop = dropped === undefined ? undefined : this.#drops.identify(foldCase(dropped));
+    const isSpared = !isOff && drop !== undefined && this.#spares(statement, drop, cursor);
     if (this.#script?.rebuilds.length !== 0) this.#saved.prepareFor(statement);
     if (!this.#beginsOn) return false;
     const isEnforced = !isOff && !isSpared && !this.#fillsRebuiltTable(statement);
@@ -193,10 +187,11 @@ export class ForeignKeyRule {
   }
 
   /** Whether a DROP TABLE must leave the referring rows alone. A table whose rows are not saved is dropped for good. */
-  #spares(statement: string, found: Drop): boolean {
+  #spares(statement: string, found: Drop, cursor: ScriptCursor | undefined): boolean {
     const { table } = found;
     if (this.#beginsOn && !this.#saved.has(table)) return false;
-    const keys = readForeignKeys(this.#sql).filter(({ parent }) => parent === table);
+    if (!readForeignKeys(this.#sql).some(({ parent }) => parent === table)) return false;
+    if (cursor !== undefined && !this.#isRebuild(table, cursor)) return false;
     const { losses } = writesOf(this.#sql, statement);
     const emptied = losses.flatMap(({ key, action }) =>
       action === 'CASCADE' && key.child !== table ? key : [],
@@ -216,7 +211,17 @@ export class ForeignKeyRule {
       if (event === 'DELETE' && action !== 'CASCADE' && key.child !== table)
         this.#saved.keepReferences(key, drop);
     }
-    return !drop.acts && keys.length > 0;
+    return !drop.acts;
+  }
+
+  /** Whether a file's current statement, which drops `name`, is part of a rebuild. */
+  #isRebuild(name: string, cursor: ScriptCursor): boolean {
+    if (this.#script === undefined || this.#options.lenient) return false;
+    return this.#script.rebuilds.some(
+      ({ table, dropped }) =>
+        dropped === cursor.position &&
+        (!this.#beginsOn || this.#lineage.willReturn(this.#sql, name, table, cursor)),
+    );
   }
 
   /**

@@ -1,20 +1,11 @@
-import {
-  type ChangeOf,
-  changeOf,
-  find,
-  foldCase,
-  nameAt,
-  quoteIdentifier,
-  type Word,
-  wordsOf,
-} from '../../../../common/sql/index.ts';
-import { ACTION, type AuthorizerRequest, type InternalSql } from '../../../engine/index.ts';
+import { type ChangeOf, changeOf, quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
 import type { ForeignKey } from '../catalog.ts';
 import { accessRequests } from '../judgement/compile.ts';
 import { LENIENT_REMEDY } from '../query.ts';
 import { assigns, readsKey } from './actions.ts';
 import { type Drop, NeedsActions } from './function-drops.ts';
-import type { Lineage, Rows } from './lineage.ts';
+import { type Lineage, type Rows, sourcesOf, tablesRead } from './lineage.ts';
 
 /** Stands for the variables of a function, among the tables that hold saved rows. */
 const VARIABLES = Symbol('variables');
@@ -73,7 +64,7 @@ export class SavedRows {
   prepareFor(statement: string): void {
     const words = wordsOf(statement);
     const change = changeOf(words);
-    const sources = this.#sourcesOf(statement, words);
+    const sources = sourcesOf(this.#sql, statement, words);
     this.#watchRefill(change.kind === 'insert' ? change.table : undefined, sources);
     this.#lineage.follow(change, sources);
     switch (change.kind) {
@@ -179,21 +170,6 @@ export class SavedRows {
   #count(table: string): number {
     return this.#sql.count(`select count(*) from main.${quoteIdentifier(table)}`);
   }
-
-  /** Returns the tables whose values a statement selects. */
-  #sourcesOf(statement: string, words: readonly Word[]): string[] {
-    if (find(words, ['select']) < 0) return [];
-    const read = tablesRead(accessRequests(this.#sql.connection, statement));
-    // The authorizer misses what `INSERT … SELECT * FROM` copies as a whole.
-    const all = find(words, ['*', 'from']);
-    return [...new Set(all < 0 ? read : [...read, nameAt(words, all + 2).name])];
-  }
-}
-
-function tablesRead(requests: readonly AuthorizerRequest[]): string[] {
-  return requests.flatMap(({ action, first = '', second }) =>
-    action === ACTION.READ && second ? foldCase(first) : [],
-  );
 }
 
 function whyDoubled({ table, drop }: { table: string; drop: Drop }): string {

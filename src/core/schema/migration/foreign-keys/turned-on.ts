@@ -1,8 +1,9 @@
-import { codeOf, QuorateError } from '../../../../common/base/index.ts';
+import { QuorateError } from '../../../../common/base/index.ts';
 import { mayLose, type SchemaScript } from '../../../../common/migration-rules/index.ts';
 import { classify, foldCase } from '../../../../common/sql/index.ts';
-import { ACTION, type InternalSql, inSavepoint } from '../../../engine/index.ts';
-import { executeCounted, isRejection, LENIENT_REMEDY, statementFailure } from '../query.ts';
+import { ACTION, type InternalSql } from '../../../engine/index.ts';
+import { LENIENT_REMEDY } from '../query.ts';
+import type { ScriptCursor } from '../run-script.ts';
 import {
   bothReadings,
   type Loss,
@@ -12,9 +13,8 @@ import {
   WritesCompiler,
 } from './actions.ts';
 import { DanglingReferences } from './dangling-references.ts';
+import { passes } from './passes.ts';
 import type { Violations } from './violations.ts';
-
-const REFUSALS = ['ROWCOUNT_TRIPWIRE', 'FK_VIOLATION'];
 
 /**
  * Runs a file that begins without foreign keys, and turns them on for some statements. Version 0.4.0 ran these without any
@@ -54,12 +54,13 @@ export class TurnedOnKeys {
     return this.#script.statements.some((_, i) => this.#isOn(i));
   }
 
-  /** Runs the statement at this position of the script with `execute`. */
-  follow(position: number, execute: () => void): void {
+  /** Runs the script's current statement with `execute`. */
+  follow(cursor: ScriptCursor, execute: () => void): void {
+    const { position } = cursor;
     const { statements } = this.#script;
     const writes = this.#compiler.prepareFor(statements[position]);
     this.#dangling.prepareFor(statements[position], writes);
-    if (this.#isOn(position)) this.#run(position, writes(), execute);
+    if (this.#isOn(position)) this.#run(cursor, writes(), execute);
     else execute();
     const isLast = position === statements.length - 1;
     if (isLast || !this.#isOn(position + 1)) this.#triggers.watch([]);
@@ -71,7 +72,7 @@ export class TurnedOnKeys {
     return (keyPragmas[position].areOn ?? this.#isPlain) && classify(statements[position]).isDml;
   }
 
-  #run(position: number, writes: Writes, execute: () => void): void {
+  #run(cursor: ScriptCursor, writes: Writes, execute: () => void): void {
     const { own, added, losses } = writes;
     const unasked = losses.filter(({ key }) => !mayLose(this.#mayLoseRows, key.child));
     this.#triggers.watch(this.#needsActions ? unasked : losses);
@@ -81,12 +82,12 @@ export class TurnedOnKeys {
       return;
     }
     this.#violations?.watch(added.map(({ first = '' }) => foldCase(first)));
-    const refusal = this.#enforce(position, execute);
+    const refusal = this.#enforce(cursor.position, execute);
     if (refusal === undefined) return;
     this.#triggers.watch([]);
     if (this.#needsActions === undefined && unasked.length < losses.length) {
-      this.#needsActions = !this.#passesWithoutLosses(position);
-      this.#run(position, writes, execute);
+      this.#needsActions = !this.#passesWithoutLosses(cursor);
+      this.#run(cursor, writes, execute);
     } else {
       this.#dangling.postpone(refusal, writes);
       execute();
@@ -94,29 +95,11 @@ export class TurnedOnKeys {
   }
 
   /** Tries the rest of the file without `mayLoseRows`, and rolls back. */
-  #passesWithoutLosses(start: number): boolean {
-    const { connection } = this.#sql;
-    const { statements } = this.#script;
+  #passesWithoutLosses(start: ScriptCursor): boolean {
     const trial = new TurnedOnKeys(this.#sql, this.#script, this.#isPlain);
-    const counters = { ...connection.counters };
-    const passes = (statement: string, position: number): boolean => {
-      try {
-        trial.follow(position, () => executeCounted(connection, statement));
-        return true;
-      } catch (error) {
-        const isRefused = REFUSALS.includes(codeOf(error) ?? '') || isRejection(error);
-        if (isRefused && !connection.autocommit) return false;
-        const place = `statement ${position + 1} of ${statements.length} failed`;
-        throw statementFailure(error, place, statement, position);
-      }
-    };
-    try {
-      return inSavepoint(this.#sql, () =>
-        statements.every((each, i) => i < start || passes(each, i)),
-      );
-    } finally {
-      Object.assign(connection.counters, counters);
-    }
+    return passes(this.#sql, () =>
+      start.tryRest((_, execute, cursor) => trial.follow(cursor, execute)),
+    );
   }
 
   /** Returns the refusal if a key has stopped the statement, which SQLite has then undone. */
