@@ -36,6 +36,13 @@ function firstStep(action: string, more = '') {
   return { name: '0001', kind: 'expand', sql } as const;
 }
 
+function afterFirst(release: Release): SchemaCluster {
+  const cluster = new SchemaCluster();
+  cluster.register('1', release);
+  expect(cluster.migrate(release, '0001').code).toBe('done');
+  return cluster;
+}
+
 /** Applies SQL after `first`. Returns the code of the error, or else the result of `query`: by default each member's role. */
 function outcome(
   form: string,
@@ -46,9 +53,7 @@ function outcome(
   written = '',
 ): unknown {
   const release = new Release(first, { name: '0002', kind: 'breaking', sql });
-  const cluster = new SchemaCluster();
-  cluster.register('1', release);
-  expect(cluster.migrate(release, '0001').code).toBe('done');
+  const cluster = afterFirst(release);
   for (const each of splitStatements(written)) cluster.world.run(each, [], { session: 6 });
   const before = cluster.look(query);
   const asFunction = (): { code: string } => {
@@ -320,9 +325,7 @@ describe('a file that may lose referring rows', () => {
       'with recursive c(n) as (select 1 union all select n + 1 from c where n < 200000) select max(n) from c;';
     const sql = OFF + ON + PURGE + slow + MERGE;
     const release = new Release(firstStep('cascade'), { name: '0002', kind: 'breaking', sql });
-    const cluster = new SchemaCluster();
-    cluster.register('1', release);
-    cluster.migrate(release, '0001');
+    const cluster = afterFirst(release);
     const { clock } = cluster.world;
     clock.tickMs = 1;
     const late = cluster.migrate(release, '0002', { ...losing('*'), stallMs: 50 });
@@ -471,6 +474,18 @@ it('the second run of a rebuild loses nothing that the function does not put bac
   expect(outcome('function', firstStep('cascade'), OFF + seed)).toBe('1212');
 });
 
+it('a file that puts saved rows back is told why that fails', () => {
+  const first = firstStep('cascade', 'create unique index one on member (name)');
+  const release = new Release(first, {
+    name: '0002',
+    kind: 'breaking',
+    sql: SAVE + REBUILD + PUT_BACK,
+  });
+  expect(afterFirst(release).migrate(release, '0002').answer.message).toMatch(
+    /statement 6 of 7 failed: UNIQUE constraint failed.*remove the INSERT into member/,
+  );
+});
+
 it.each(['name primary key', 'name unique'])(
   'a function that puts saved rows back is told why that fails: %s',
   (name) => {
@@ -592,9 +607,7 @@ it('a backfill clears no reference unasked', () => {
     [{}, 'ROWCOUNT_TRIPWIRE'],
     [losing('member'), 'done'],
   ] as const) {
-    const cluster = new SchemaCluster();
-    cluster.register('1', release);
-    cluster.migrate(release, '0001');
+    const cluster = afterFirst(release);
     expect(cluster.batch(release, fill, options).code).toBe(code);
   }
 });

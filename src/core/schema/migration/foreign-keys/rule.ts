@@ -71,8 +71,6 @@ export class ForeignKeyRule {
   /** What a function has said so far. */
   #pragmas: KeyPragmas = {};
   #previous = '';
-  /** The DROPs that have kept the rows with which a function's statement may have collided. */
-  #collided: readonly number[] = [];
 
   /** Call this before the first statement. No `script` = the migration is a function. */
   constructor(
@@ -90,10 +88,11 @@ export class ForeignKeyRule {
     this.#violations = new Violations(sql, before);
     this.#references = new ClearedReferences(sql, (key) => this.#isGuarded(key), options.lenient);
     const lineage = this.#lineage;
-    this.#saved = new SavedRows(sql, lineage, script === undefined);
-    this.#refilled = new RefilledTables(sql, lineage, options.mayLoseRows);
+    const isFunction = script === undefined;
+    this.#refilled = new RefilledTables(sql, lineage, options.mayLoseRows, isFunction);
+    this.#saved = new SavedRows(sql, lineage, this.#refilled, isFunction);
     this.#drops = new FunctionDrops(sql, lineage, options.actingDrops);
-    if (script === undefined || this.#beginsOn) return;
+    if (isFunction || this.#beginsOn) return;
     this.#violations.watch(writingWords(script));
     if (options.lenient) return;
     const isPlain =
@@ -116,7 +115,11 @@ export class ForeignKeyRule {
       else this.#sql.connection.withoutForeignKeys(execute);
     } catch (error) {
       if (!isDuplicate(error)) throw error;
-      throw this.#refilled.collisionOf(statement) ?? error;
+      const advice = this.#refilled.adviceOnDuplicate(statement);
+      if (advice === undefined) throw error;
+      const { code, message, rawCode, extendedCode, statementIndex } = error;
+      const details = { rawCode, extendedCode, statementIndex, cause: error };
+      throw new QuorateError(code, `${message}; ${advice}`, details);
     }
   };
 
@@ -133,15 +136,12 @@ export class ForeignKeyRule {
 
   /** Returns what to add to the error of a function's statement, if this rule has caused it. */
   adviceOn(error: unknown): string | undefined {
-    if (!isDuplicate(error)) return undefined;
-    this.#collided = this.#refilled.collisionOf(this.#previous)?.drops ?? [];
-    return this.#options.lenient ? undefined : this.#saved.adviceOnDuplicate();
+    return isDuplicate(error) ? this.#refilled.adviceOnDuplicate(this.#previous) : undefined;
   }
 
   /** The DROPs with whose actions a function that has failed may succeed. */
   get obstacles(): number[] {
-    const drops = [...this.#drops.wronglySpared, this.#saved.obstacle];
-    return [...drops.flatMap((drop) => drop?.id ?? []), ...this.#collided];
+    return [...this.#drops.wronglySpared, ...this.#refilled.obstacles].map(({ id }) => id);
   }
 
   /** Call this at the end of a function, before any other check judges its rows. Throws NeedsActions or MIGRATION_FAILED. */
@@ -162,7 +162,6 @@ export class ForeignKeyRule {
     if (isFunction && this.#options.lenient) return;
     const orLenient = this.mayCascade && !this.#options.lenient ? `. ${LENIENT_REMEDY}` : '';
     this.#references.check((loss) => bothReadings(loss) + orLenient);
-    this.#saved.check();
     if (!isFunction) this.#refilled.check();
     this.#violations.check(after, tableNames, NO_CASCADES + orLenient);
   }
@@ -277,6 +276,6 @@ export function keepingReferences<T>(
   return result;
 }
 
-function isDuplicate(error: unknown): boolean {
+function isDuplicate(error: unknown): error is QuorateError {
   return error instanceof QuorateError && DUPLICATE.has(error.extendedCode ?? '');
 }

@@ -1,11 +1,11 @@
-import { type ChangeOf, changeOf, quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
+import { type ChangeOf, changeOf, wordsOf } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
 import type { ForeignKey } from '../catalog.ts';
 import { accessRequests } from '../judgement/compile.ts';
-import { LENIENT_REMEDY } from '../query.ts';
 import { assigns, readsKey } from './actions.ts';
 import { type Drop, NeedsActions } from './function-drops.ts';
 import { type Lineage, type Rows, sourcesOf, tablesRead } from './lineage.ts';
+import type { Refill, RefilledTables } from './refilled-tables.ts';
 
 /** Stands for the variables of a function, among the tables that hold saved rows. */
 const VARIABLES = Symbol('variables');
@@ -24,6 +24,7 @@ type Holder = string | typeof VARIABLES;
 export class SavedRows {
   readonly #sql: InternalSql;
   readonly #lineage: Lineage;
+  readonly #refilled: RefilledTables;
   readonly #isFunction: boolean;
   readonly #holders = new Map<string, Set<Holder>>();
   /** The saved tables whose rows a DROP has kept, or has deleted if it `acts`. */
@@ -32,15 +33,11 @@ export class SavedRows {
   readonly #references = new Set<{ drop: Drop; rows: Rows; key: ForeignKey }>();
   /** The DROPs that have kept references which the function then sets from saved values. */
   readonly #restored = new Set<Drop>();
-  /** The table into which the latest statements have put saved rows, and its number of rows before them. */
-  #refilled: { table: string; drop: Drop; rows: number } | undefined;
-  #doubled: { table: string; drop: Drop } | undefined;
-  /** The DROP that has kept the rows with which a statement has collided. */
-  #collided: Drop | undefined;
 
-  constructor(sql: InternalSql, lineage: Lineage, isFunction: boolean) {
+  constructor(sql: InternalSql, lineage: Lineage, refilled: RefilledTables, isFunction: boolean) {
     this.#sql = sql;
     this.#lineage = lineage;
+    this.#refilled = refilled;
     this.#isFunction = isFunction;
   }
 
@@ -65,7 +62,9 @@ export class SavedRows {
     const words = wordsOf(statement);
     const change = changeOf(words);
     const sources = sourcesOf(this.#sql, statement, words);
-    this.#watchRefill(change.kind === 'insert' ? change.table : undefined, sources);
+    this.#refilled.prepareFor(
+      change.kind === 'insert' ? this.#followInsert(change.table, sources) : undefined,
+    );
     this.#lineage.follow(change, sources);
     switch (change.kind) {
       case 'insert':
@@ -96,26 +95,10 @@ export class SavedRows {
     }
   }
 
-  /** Throws NeedsActions if saved rows or references were put back among those that a DROP has kept. */
+  /** Throws NeedsActions if a function has restored references that a DROP has kept. */
   check(): void {
-    this.#watchRefill(undefined, []);
-    if (this.#doubled) throw new NeedsActions(whyDoubled(this.#doubled), [this.#doubled.drop]);
-    if (this.#restored.size > 0)
-      throw new NeedsActions('the function restores references after a rebuild', [
-        ...this.#restored,
-      ]);
-  }
-
-  /** The DROP whose kept rows may have made the function fail. */
-  get obstacle(): Drop | undefined {
-    return this.#collided ?? this.#doubled?.drop;
-  }
-
-  /** Returns the cause and the remedy if a unique key has stopped the latest statement from putting saved rows back. */
-  adviceOnDuplicate(): string | undefined {
-    if (!this.#refilled?.rows) return undefined;
-    this.#collided = this.#refilled.drop;
-    return whyDoubled(this.#refilled);
+    if (this.#restored.size === 0) return;
+    throw new NeedsActions('the function restores references after a rebuild', [...this.#restored]);
   }
 
   #save(sources: readonly string[], holder: Holder): void {
@@ -125,24 +108,16 @@ export class SavedRows {
     }
   }
 
-  /** Counts a table before and after the statements that put rows back. With OR IGNORE, for example, they add none. */
-  #watchRefill(table: string | undefined, sources: readonly string[]): void {
-    const kept = table === undefined ? undefined : this.#kept.get(table);
-    const isCopy = sources.some((each) => kept?.holders.has(each));
-    const refills = isCopy || (kept !== undefined && this.#mayUse(kept.rows, sources));
-    const last = this.#refilled;
-    if (refills && last?.table === table) return;
-    if (last && last.rows > 0 && this.#count(last.table) > last.rows) this.#doubled ??= last;
-    this.#refilled = undefined;
-    if (!refills || table === undefined || kept === undefined) return;
-    const { drop } = kept;
-    if (drop.acts) {
-      if (isCopy || !drop.refills.has(table)) drop.refills.set(table, isCopy ? 'copy' : 'perhaps');
-      return;
-    }
-    this.#refilled = { table, drop, rows: this.#count(table) };
-    // With OR IGNORE nothing is doubled, but the kept rows would hide what the function has left out or changed.
-    if (this.#isFunction && this.#refilled.rows > 0) this.#doubled ??= this.#refilled;
+  /** Notices an INSERT that may put saved rows back. Returns it if the table has kept its rows. */
+  #followInsert(table: string, sources: readonly string[]): Refill | undefined {
+    const kept = this.#kept.get(table);
+    if (kept === undefined) return undefined;
+    const { drop, rows, holders } = kept;
+    const isCopy = sources.some((each) => holders.has(each));
+    if (!isCopy && !this.#mayUse(rows, sources)) return undefined;
+    if (!drop.acts) return { table, drop };
+    if (isCopy || !drop.refills.has(table)) drop.refills.set(table, isCopy ? 'copy' : 'perhaps');
+    return undefined;
   }
 
   /** Notices an UPDATE that restores references. It may rely on finding them cleared, as with WHERE role IS NULL. */
@@ -166,16 +141,4 @@ export class SavedRows {
     if (!this.#isFunction) return false;
     return rows.isQueried || sources.some((each) => this.#lineage.of(each).sources.has(rows));
   }
-
-  #count(table: string): number {
-    return this.#sql.count(`select count(*) from main.${quoteIdentifier(table)}`);
-  }
-}
-
-function whyDoubled({ table, drop }: { table: string; drop: Drop }): string {
-  return (
-    `the migration saves rows of ${table} and puts them back after it has rebuilt ${drop.table}. A rebuild keeps the rows ` +
-    `that refer to its table, so they would be there twice: remove the INSERT into ${table}, or, if it adds other rows, ` +
-    `put PRAGMA foreign_keys = OFF before the rebuild. ${LENIENT_REMEDY}`
-  );
 }
