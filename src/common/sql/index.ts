@@ -15,7 +15,6 @@ export * from './newer-syntax.ts';
 export * from './placeholders.ts';
 export * from './pragma-refusal.ts';
 export * from './pragmas.ts';
-export { CONNECTION_SETTINGS } from './pragmas.ts';
 export * from './quote.ts';
 export * from './quoted-strings.ts';
 export * from './renames.ts';
