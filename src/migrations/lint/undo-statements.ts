@@ -1,12 +1,14 @@
+import { DEFINING } from '../../common/migration-rules/index.ts';
 import {
   changeOf,
+  firstKeyword,
   quoteIdentifier,
   splitStatements,
   type Word,
   wordsOf,
 } from '../../common/sql/index.ts';
 
-/** Returns the statements that undo a migration. `lost` has its schema changes that cannot be undone, such as DROP. */
+/** Returns the statements that undo a migration's changes of the schema. `lost` has those that cannot be undone, such as DROP. */
 export function undoStatementsOf(sql: string): {
   readonly undoing: readonly string[];
   readonly lost: readonly string[];
@@ -17,13 +19,10 @@ export function undoStatementsOf(sql: string): {
     const words = wordsOf(statement);
     const one = undoOf(words);
     if (one !== undefined) undoing.unshift(one);
-    else if (DEFINING.has(words[0]?.text ?? '')) lost.push(statement.trim());
+    else if (DEFINING.has(firstKeyword(statement))) lost.push(statement.trim());
   }
   return { undoing, lost };
 }
-
-/** Statements that change the schema. Only these are undone; changes to rows are not. */
-const DEFINING = new Set(['create', 'alter', 'drop']);
 
 function undoOf(words: readonly Word[]): string | undefined {
   const change = changeOf(words);

@@ -1,22 +1,30 @@
 import { QuorateError } from '../../../../common/base/index.ts';
-import { changeOf, classify, foldCase, wordsOf } from '../../../../common/sql/index.ts';
+import {
+  changeOf,
+  classify,
+  foldCase,
+  quoteIdentifier,
+  wordsOf,
+} from '../../../../common/sql/index.ts';
 import { ACTION, type InternalSql } from '../../../engine/index.ts';
 import { type ForeignKey, readForeignKeys } from '../catalog.ts';
-import type { Writes } from './actions.ts';
+import { parentRowSql, type Writes } from './actions.ts';
+import { referringRows } from './function-drops.ts';
 
-/** A reference to a missing row. `id` has its table, its key and its rowid. */
-interface Orphan {
-  readonly id: string;
+/** A value that rows of `child` have in the columns of a foreign key, encoded as a string. */
+interface Reference {
   readonly child: string;
-  readonly hasRowid: boolean;
+  readonly value: string;
 }
+
+type ParentTest = 'exists' | 'not exists';
 
 interface Deletion {
   readonly refusal: QuorateError;
-  /** The ids of the references that dangled before it. */
-  readonly known: ReadonlySet<string>;
+  /** The values that referred to a row before it. Others dangled already, or the file has set them itself. */
+  readonly intact: ReadonlySet<string>;
   /** What dangled before the current series of statements that may hide it. */
-  exposed?: readonly Orphan[] | undefined;
+  exposed?: readonly Reference[] | undefined;
 }
 
 /**
@@ -50,8 +58,8 @@ export class DanglingReferences {
     if (keys.some((key) => this.#mayAddKeys(writes, key))) throw refusal;
     for (const parent of changed) {
       if (this.#deletions.has(parent)) continue;
-      const known = this.#orphansOf(parent).flatMap(({ id, hasRowid }) => (hasRowid ? id : []));
-      this.#deletions.set(parent, { refusal, known: new Set(known) });
+      const intact = new Set(this.#referencesTo(parent, 'exists').map(({ value }) => value));
+      this.#deletions.set(parent, { refusal, intact });
     }
   }
 
@@ -86,22 +94,20 @@ export class DanglingReferences {
   }
 
   /** Throws the refusal if an exposed reference no longer dangles. */
-  #stillDangling(parent: string, deletion: Deletion): Orphan[] {
-    const dangling = this.#orphansOf(parent).filter(({ id }) => !deletion.known.has(id));
-    const ids = new Set(dangling.map(({ id }) => id));
-    const hidden = deletion.exposed?.find(({ id }) => !ids.has(id));
+  #stillDangling(parent: string, deletion: Deletion): Reference[] {
+    const dangling = this.#referencesTo(parent, 'not exists').filter(({ value }) =>
+      deletion.intact.has(value),
+    );
+    const values = new Set(dangling.map(({ value }) => value));
+    const hidden = deletion.exposed?.find(({ value }) => !values.has(value));
     if (hidden) throw refusalFor(deletion, hidden);
     return dangling;
   }
 
-  /** The references of a WITHOUT ROWID table are numbered instead, which shows only whether they have become fewer. */
-  #orphansOf(parent: string): Orphan[] {
-    const children = new Set(this.#keys.flatMap((key) => (key.parent === parent ? key.child : [])));
-    return [...children].flatMap((child) => {
-      const found = this.#sql.texts`select ifnull(fkid || '/' || rowid, '')
-        from pragma_foreign_key_check(${child}, 'main') where lower(parent) = ${parent}`;
-      return found.map(([row], i) => ({ id: `${child} ${row || i}`, child, hasRowid: row !== '' }));
-    });
+  #referencesTo(parent: string, test: ParentTest): Reference[] {
+    return this.#keys.flatMap((key) =>
+      key.parent === parent ? referencesOf(this.#sql, key, test) : [],
+    );
   }
 
   /** Whether a statement may give the key's parent table a value to refer to. */
@@ -117,13 +123,28 @@ export class DanglingReferences {
   }
 }
 
+/** Lists a key's references with a parent row, or those without. `foreign_key_check` would not give their values. */
+function referencesOf(sql: InternalSql, key: ForeignKey, test: ParentTest): Reference[] {
+  const { child, from, parent, to } = key;
+  const present = sql.texts`select lower(name) from pragma_table_xinfo(${parent}, 'main')`.flat();
+  // During a rebuild, the parent table or its key may be missing.
+  const hasKey = from.every((_, i) => present.includes(to[i]));
+  const parentRow = hasKey ? parentRowSql(key, 'child') : 'select 1 where false';
+  const columns = from.map((column) => quoteIdentifier(column));
+  const exact = columns.map((column) => `${column} collate binary as ${column}`).join(', ');
+  const encoded = columns.map((column) => `hex(${column})`).join(', ');
+  const query = `select ${encoded} from (select distinct ${exact} from (${referringRows(key)})) as child
+    where ${test} (${parentRow})`;
+  return sql.texts(query).map((row) => ({ child, value: row.join() }));
+}
+
 function defines(statement: string, table: string): boolean {
   const change = changeOf(wordsOf(statement));
   if (change.kind === 'rename-table' && change.to === table) return true;
   return 'table' in change && change.table === table;
 }
 
-function refusalFor({ refusal }: Deletion, { child }: Orphan): QuorateError {
+function refusalFor({ refusal }: Deletion, { child }: Reference): QuorateError {
   const { code, message, statementIndex } = refusal;
   const why = `rows of ${child} still refer to deleted rows. ${message}`;
   return new QuorateError(code, why, { statementIndex, cause: refusal });

@@ -1,9 +1,8 @@
-import { DEFINING } from '../../../../common/migration-rules/index.ts';
+import type { Rebuild } from '../../../../common/migration-rules/index.ts';
 import {
   type Change,
   changeOf,
   find,
-  firstKeyword,
   foldCase,
   nameAt,
   type Word,
@@ -52,24 +51,30 @@ export class Lineage {
   }
 
   /**
-   * Whether the rows of `dropped`, which a file is about to drop, get into `table`. To let SQLite compile the later
-   * statements, the file's definitions are tried out.
+   * Returns those of a file's remaining `rebuilds` in which the dropped rows get into the new table. It tries the file
+   * without foreign keys until that is known for all of them.
    */
-  willReturn(sql: InternalSql, dropped: string, table: string, cursor: ScriptCursor): boolean {
+  findReturning(sql: InternalSql, rebuilds: readonly Rebuild[], start: ScriptCursor): Rebuild[] {
     const future = new Lineage();
     future.#tables = structuredClone(this.#tables);
-    const rows = future.of(dropped);
-    const hasReturned = (): boolean => future.of(table).sources.has(rows);
-    if (hasReturned()) return true;
-    cursor.tryRest((statement, execute) => {
-      if (hasReturned()) return;
+    const remaining = rebuilds.filter(({ dropped }) => dropped >= start.position);
+    const droppedRows = new Map<number, Rows>();
+    const returning = new Set<Rebuild>();
+    const isKnown = (): boolean => returning.size === remaining.length;
+    start.tryRest((statement, execute, { position }) => {
+      if (isKnown()) return;
       const words = wordsOf(statement);
-      future.follow(changeOf(words), sourcesOf(sql, statement, words));
-      if (!DEFINING.has(firstKeyword(statement))) return;
-      // A failure is ignored: a unique index, for example, may need the changes of rows that are left out here.
-      passes(sql, () => sql.connection.withoutForeignKeys(execute));
+      const change = changeOf(words);
+      if (change.kind === 'drop-table') droppedRows.set(position, future.of(change.table));
+      future.follow(change, sourcesOf(sql, statement, words));
+      for (const rebuild of remaining) {
+        const rows = droppedRows.get(rebuild.dropped);
+        if (rows && future.of(rebuild.table).sources.has(rows)) returning.add(rebuild);
+      }
+      // The trial goes on after a failure, since the statement may only lack a cascade.
+      if (!isKnown()) passes(sql, () => sql.connection.withoutForeignKeys(execute));
     });
-    return hasReturned();
+    return [...returning];
   }
 
   /** Call this for each statement, with the tables whose values it selects. */

@@ -230,6 +230,9 @@ describe.each([
 
   it.each([
     [MERGE + SUCCESSOR, '11'],
+    [`update member set role = 3 where role = 2; ${SEED}`, '13'],
+    [`update member set role = 3 where role = 2; ${SUCCESSOR + SEED}`, '13'],
+    [`update member set role = 3 where role = 1; ${SUCCESSOR + SEED}`, refusal],
     ["delete from member where role = 2; insert into member values ('Cy', 1)", '11'],
     [`${SEED} create index named on role (name); update member set role = 3 where role = 2`, '13'],
     ['update member set role = 1 where role is null', refusal],
@@ -275,6 +278,12 @@ describe('a file that may lose referring rows', () => {
   it.each([
     ['cascade', PURGE + MERGE, '113'],
     ['set null', PURGE + MERGE, '113'],
+    [
+      'cascade',
+      `${PURGE} update member set role = 9 where role = 2; insert into role values (9, 'new')`,
+      '193',
+    ],
+    ['cascade', `${PURGE} update member set role = 9 where role = 2`, 'FK_VIOLATION'],
     ['cascade', `${PURGE + PURGE_THIRD} update member set role = 1`, '111'],
     ['cascade', PURGE + MERGE + PURGE_THIRD, '1'],
     ['cascade', `${PURGE} alter table member add deputy references role; ${MERGE}`, '113'],
@@ -400,6 +409,11 @@ it.each([
     '--',
   ],
   ['insert into role select * from archive', '12'],
+  [
+    `update archive set name = json_array(name); create table copy as select id, name ->> 0 as name from archive;
+    insert into role select id, name from copy`,
+    '12',
+  ],
   ['insert into role select all * from main.archive', '12'],
   ['insert into role (id) select rowid from archive', '12'],
   ['with kept as (select * from archive) insert into role select * from kept', '12'],
@@ -412,6 +426,44 @@ it.each([
   expect(outcome('file', firstStep('set null', other), sql, losing('role', 'archive'))).toBe(
     expected,
   );
+});
+
+it.each([
+  ['where role is null', 'MIGRATION_FAILED'],
+  ['where role = 2', 'MIGRATION_FAILED'],
+  ['where name in (select name from saved)', '12'],
+  [
+    "where role = 1; insert into member values ('Cy', null); delete from member where role = 2",
+    '-12',
+  ],
+])('a file puts back only as many rows as it has deleted: %s', (where, expected) => {
+  for (const rebuild of [REBUILD, REFILL]) {
+    const sql = `${SAVE + rebuild} delete from member ${where}; analyze; ${PUT_BACK}`;
+    expect(outcome('file', firstStep('cascade'), sql, losing('role'))).toBe(expected);
+  }
+});
+
+it.each([
+  ['name text collate nocase', 'text', "'a'", "'A'"],
+  ['name int', 'text', '1', "'1'"],
+  ['name text', 'int', "'1'", '1'],
+  ['name blob', 'blob', "x'00ff'", "x'00ff'"],
+])('a reference to a deleted key is matched as in SQLite: %s', (column, type, key, reference) => {
+  const first = firstStep(
+    'cascade',
+    `create table tag (${column} primary key); insert into tag values (${key});
+    create table post (tag ${type} references tag on delete cascade); insert into post values (${reference})`,
+  );
+  const run = (sql: string): unknown =>
+    outcome(
+      'file',
+      first,
+      `${OFF + ON} delete from tag; ${sql}`,
+      losing('*'),
+      'select count(*) from post',
+    );
+  expect(run(`insert into tag values (${key})`)).toBe(0);
+  expect(run('update post set tag = 7; insert into tag values (7)')).toBe(1);
 });
 
 it('the statements of a seed share their triggers', () => {

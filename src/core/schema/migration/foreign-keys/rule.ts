@@ -4,6 +4,7 @@ import {
   keyPragmasAfter,
   mayLose,
   namesOf,
+  type Rebuild,
   type SchemaScript,
 } from '../../../../common/migration-rules/index.ts';
 import {
@@ -68,6 +69,8 @@ export class ForeignKeyRule {
   readonly #drops: FunctionDrops;
   /** The tables that were dropped without foreign keys. */
   readonly #dropped = new Set<string>();
+  /** A file's rebuilds that copy the dropped rows back, once a DROP has needed to know. */
+  #returning: readonly Rebuild[] | undefined;
   /** What a function has said so far. */
   #pragmas: KeyPragmas = {};
   #previous = '';
@@ -190,7 +193,7 @@ export class ForeignKeyRule {
     const { table } = found;
     if (this.#beginsOn && !this.#saved.has(table)) return false;
     if (!readForeignKeys(this.#sql).some(({ parent }) => parent === table)) return false;
-    if (cursor !== undefined && !this.#isRebuild(table, cursor)) return false;
+    if (cursor !== undefined && !this.#isRebuild(cursor)) return false;
     const { losses } = writesOf(this.#sql, statement);
     const emptied = losses.flatMap(({ key, action }) =>
       action === 'CASCADE' && key.child !== table ? key : [],
@@ -213,14 +216,14 @@ export class ForeignKeyRule {
     return !drop.acts;
   }
 
-  /** Whether a file's current statement, which drops `name`, is part of a rebuild. */
-  #isRebuild(name: string, cursor: ScriptCursor): boolean {
-    if (this.#script === undefined || this.#options.lenient) return false;
-    return this.#script.rebuilds.some(
-      ({ table, dropped }) =>
-        dropped === cursor.position &&
-        (!this.#beginsOn || this.#lineage.willReturn(this.#sql, name, table, cursor)),
-    );
+  /** Whether a file's current statement is the DROP of a rebuild. */
+  #isRebuild(cursor: ScriptCursor): boolean {
+    const rebuilds = this.#script?.rebuilds ?? [];
+    const isHere = ({ dropped }: Rebuild): boolean => dropped === cursor.position;
+    if (this.#options.lenient || !rebuilds.some(isHere)) return false;
+    if (!this.#beginsOn) return true;
+    this.#returning ??= this.#lineage.findReturning(this.#sql, rebuilds, cursor);
+    return this.#returning.some(isHere);
   }
 
   /**

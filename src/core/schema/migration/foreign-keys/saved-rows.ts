@@ -1,4 +1,4 @@
-import { type ChangeOf, changeOf, wordsOf } from '../../../../common/sql/index.ts';
+import { type Change, type ChangeOf, changeOf, wordsOf } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
 import type { ForeignKey } from '../catalog.ts';
 import { accessRequests } from '../judgement/compile.ts';
@@ -62,9 +62,7 @@ export class SavedRows {
     const words = wordsOf(statement);
     const change = changeOf(words);
     const sources = sourcesOf(this.#sql, statement, words);
-    this.#refilled.prepareFor(
-      change.kind === 'insert' ? this.#followInsert(change.table, sources) : undefined,
-    );
+    this.#refilled.prepareFor(this.#followRefill(change, sources));
     this.#lineage.follow(change, sources);
     switch (change.kind) {
       case 'insert':
@@ -78,9 +76,9 @@ export class SavedRows {
         this.#watchRestore(statement, change);
         break;
       case 'delete':
-        // A DELETE of some rows may or may not make room for the saved ones.
-        if (change.where && this.#isFunction) this.#kept.get(change.table)?.holders.clear();
-        else this.#kept.delete(change.table);
+        if (!change.where) this.#kept.delete(change.table);
+        // A function may or may not have made room for the saved rows. Those of a file are counted.
+        else if (this.#isFunction) this.#kept.get(change.table)?.holders.clear();
         break;
       case 'rename-table':
       case 'drop-table': {
@@ -108,11 +106,14 @@ export class SavedRows {
     }
   }
 
-  /** Notices an INSERT that may put saved rows back. Returns it if the table has kept its rows. */
-  #followInsert(table: string, sources: readonly string[]): Refill | undefined {
+  /** Notices a statement that may put saved rows back, or make room for them. Returns it if the table has kept its rows. */
+  #followRefill(change: Change, sources: readonly string[]): Refill | undefined {
+    if (change.kind !== 'insert' && change.kind !== 'delete') return undefined;
+    const { table } = change;
     const kept = this.#kept.get(table);
     if (kept === undefined) return undefined;
     const { drop, rows, holders } = kept;
+    if (change.kind === 'delete') return this.#isFunction ? undefined : { table, drop };
     const isCopy = sources.some((each) => holders.has(each));
     if (!isCopy && !this.#mayUse(rows, sources)) return undefined;
     if (!drop.acts) return { table, drop };
