@@ -124,14 +124,6 @@ function lossesOf(key: ForeignKey): Loss[] {
   return losses;
 }
 
-/** Returns a query for the parent of `row`. The plus sign leaves the affinity to the parent column, as a foreign key does. */
-export function parentRowSql({ parent, from, to }: ForeignKey, row: string): string {
-  const matches = to.map(
-    (column, i) => `parent.${quoteIdentifier(column)} = +${row}.${quoteIdentifier(from[i])}`,
-  );
-  return `select 1 from main.${quoteIdentifier(parent)} as parent where ${matches.join(' and ')}`;
-}
-
 /** Returns a condition which holds if the key's columns in `row` have the values that the action assigns. */
 export function isClearedSql(sql: InternalSql, { key, action }: Loss, row: string): string {
   const conditions = key.from.map((column) => {
@@ -210,11 +202,12 @@ function nameOf(position: number): string {
 }
 
 function triggerOf(sql: InternalSql, loss: Loss, name: string): string {
-  const { child, from } = loss.key;
+  const { child, parent, from, to } = loss.key;
   const columns = from.map((column) => quoteIdentifier(column));
+  const matches = to.map((column, i) => `parent.${quoteIdentifier(column)} = old.${columns[i]}`);
   const conditions = [
     ...columns.map((column) => `old.${column} is not null`),
-    `not exists (${parentRowSql(loss.key, 'old')})`,
+    `not exists (select 1 from main.${quoteIdentifier(parent)} as parent where ${matches.join(' and ')})`,
   ];
   const deletes = loss.action === 'CASCADE';
   if (!deletes) {

@@ -1,30 +1,24 @@
 import { QuorateError } from '../../../../common/base/index.ts';
-import {
-  changeOf,
-  classify,
-  foldCase,
-  quoteIdentifier,
-  wordsOf,
-} from '../../../../common/sql/index.ts';
+import { changeOf, classify, foldCase, wordsOf } from '../../../../common/sql/index.ts';
 import { ACTION, type InternalSql } from '../../../engine/index.ts';
 import { type ForeignKey, readForeignKeys } from '../catalog.ts';
-import { parentRowSql, type Writes } from './actions.ts';
-import { referringRows } from './function-drops.ts';
+import type { Writes } from './actions.ts';
+import { DeletedKeys } from './deleted-keys.ts';
 
-/** A value that rows of `child` have in the columns of a foreign key, encoded as a string. */
-interface Reference {
+/** A reference to a missing row. `id` has its table, its key and its rowid. */
+interface Orphan {
+  readonly id: string;
   readonly child: string;
-  readonly value: string;
+  readonly hasRowid: boolean;
 }
-
-type ParentTest = 'exists' | 'not exists';
 
 interface Deletion {
   readonly refusal: QuorateError;
-  /** The values that referred to a row before it. Others dangled already, or the file has set them itself. */
-  readonly intact: ReadonlySet<string>;
+  /** The ids of the references that dangled before it. */
+  readonly known: ReadonlySet<string>;
+  readonly deleted: DeletedKeys;
   /** What dangled before the current series of statements that may hide it. */
-  exposed?: readonly Reference[] | undefined;
+  exposed?: readonly Orphan[] | undefined;
 }
 
 /**
@@ -34,7 +28,7 @@ interface Deletion {
  *     UPDATE member SET role = 1 WHERE role = 2;
  *
  * The DELETE runs without foreign keys, and its refusal is postponed. It is thrown if a reference still dangles at the
- * end, or stops dangling because another row takes the deleted key, or because the parent table is redefined.
+ * end, or stops dangling because another row takes the deleted key, or because the parent table is renamed.
  */
 export class DanglingReferences {
   readonly #sql: InternalSql;
@@ -58,8 +52,10 @@ export class DanglingReferences {
     if (keys.some((key) => this.#mayAddKeys(writes, key))) throw refusal;
     for (const parent of changed) {
       if (this.#deletions.has(parent)) continue;
-      const intact = new Set(this.#referencesTo(parent, 'exists').map(({ value }) => value));
-      this.#deletions.set(parent, { refusal, intact });
+      const known = this.#orphansOf(parent).flatMap(({ id, hasRowid }) => (hasRowid ? id : []));
+      const deleted = new DeletedKeys(this.#sql);
+      deleted.update(this.#keysTo(parent));
+      this.#deletions.set(parent, { refusal, known: new Set(known), deleted });
     }
   }
 
@@ -71,11 +67,12 @@ export class DanglingReferences {
       const mayHide =
         writes === undefined
           ? defines(statement, parent)
-          : this.#keys.some((key) => key.parent === parent && this.#mayAddKeys(writes, key));
+          : this.#keysTo(parent).some((key) => this.#mayAddKeys(writes, key));
       if (mayHide === (deletion.exposed !== undefined)) continue;
       const dangling = this.#stillDangling(parent, deletion);
       deletion.exposed = mayHide ? dangling : undefined;
       if (dangling.length === 0) this.#deletions.delete(parent);
+      else deletion.deleted.update(this.#keysTo(parent));
     }
     if (!isDml) this.#knownKeys = undefined;
   }
@@ -93,21 +90,31 @@ export class DanglingReferences {
     return this.#knownKeys;
   }
 
-  /** Throws the refusal if an exposed reference no longer dangles. */
-  #stillDangling(parent: string, deletion: Deletion): Reference[] {
-    const dangling = this.#referencesTo(parent, 'not exists').filter(({ value }) =>
-      deletion.intact.has(value),
-    );
-    const values = new Set(dangling.map(({ value }) => value));
-    const hidden = deletion.exposed?.find(({ value }) => !values.has(value));
-    if (hidden) throw refusalFor(deletion, hidden);
+  #keysTo(parent: string): ForeignKey[] {
+    return this.#keys.filter((key) => key.parent === parent);
+  }
+
+  /** Throws the refusal if an exposed reference no longer dangles, unless the file has pointed it at a new key. */
+  #stillDangling(parent: string, deletion: Deletion): Orphan[] {
+    const dangling = this.#orphansOf(parent).filter(({ id }) => !deletion.known.has(id));
+    const ids = new Set(dangling.map(({ id }) => id));
+    const hidden = deletion.exposed?.find(({ id }) => !ids.has(id));
+    if (hidden === undefined) return dangling;
+    const keys = this.#keysTo(parent);
+    const isRenamed = keys.length === 0;
+    if (isRenamed || keys.some((key) => deletion.deleted.isReused(key)))
+      throw refusalFor(deletion, hidden);
     return dangling;
   }
 
-  #referencesTo(parent: string, test: ParentTest): Reference[] {
-    return this.#keys.flatMap((key) =>
-      key.parent === parent ? referencesOf(this.#sql, key, test) : [],
-    );
+  /** The references of a WITHOUT ROWID table are numbered instead, which shows only whether they have become fewer. */
+  #orphansOf(parent: string): Orphan[] {
+    const children = new Set(this.#keysTo(parent).map(({ child }) => child));
+    return [...children].flatMap((child) => {
+      const found = this.#sql.texts`select ifnull(fkid || '/' || rowid, '')
+        from pragma_foreign_key_check(${child}, 'main') where lower(parent) = ${parent}`;
+      return found.map(([row], i) => ({ id: `${child} ${row || i}`, child, hasRowid: row !== '' }));
+    });
   }
 
   /** Whether a statement may give the key's parent table a value to refer to. */
@@ -123,28 +130,13 @@ export class DanglingReferences {
   }
 }
 
-/** Lists a key's references with a parent row, or those without. `foreign_key_check` would not give their values. */
-function referencesOf(sql: InternalSql, key: ForeignKey, test: ParentTest): Reference[] {
-  const { child, from, parent, to } = key;
-  const present = sql.texts`select lower(name) from pragma_table_xinfo(${parent}, 'main')`.flat();
-  // During a rebuild, the parent table or its key may be missing.
-  const hasKey = from.every((_, i) => present.includes(to[i]));
-  const parentRow = hasKey ? parentRowSql(key, 'child') : 'select 1 where false';
-  const columns = from.map((column) => quoteIdentifier(column));
-  const exact = columns.map((column) => `${column} collate binary as ${column}`).join(', ');
-  const encoded = columns.map((column) => `hex(${column})`).join(', ');
-  const query = `select ${encoded} from (select distinct ${exact} from (${referringRows(key)})) as child
-    where ${test} (${parentRow})`;
-  return sql.texts(query).map((row) => ({ child, value: row.join() }));
-}
-
 function defines(statement: string, table: string): boolean {
   const change = changeOf(wordsOf(statement));
   if (change.kind === 'rename-table' && change.to === table) return true;
   return 'table' in change && change.table === table;
 }
 
-function refusalFor({ refusal }: Deletion, { child }: Reference): QuorateError {
+function refusalFor({ refusal }: Deletion, { child }: Orphan): QuorateError {
   const { code, message, statementIndex } = refusal;
   const why = `rows of ${child} still refer to deleted rows. ${message}`;
   return new QuorateError(code, why, { statementIndex, cause: refusal });

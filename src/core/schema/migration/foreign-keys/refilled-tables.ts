@@ -37,8 +37,6 @@ export class RefilledTables {
   /** Where the latest statements have put saved rows, and the table's number of rows before them. */
   #putBack: (Refill & { readonly before: number }) | undefined;
   #doubled: Refill | undefined;
-  /** For each table, how many rows a file has deleted and not yet put back. */
-  readonly #freed = new Map<Rows, number>();
   /** The kept rows with which a statement may have collided. */
   #collided: readonly Refill[] = [];
 
@@ -64,18 +62,13 @@ export class RefilledTables {
   }
 
   /**
-   * Call this before each statement, with `next` if it puts saved rows back or deletes kept ones. The table is counted
-   * before and after a series of such statements: with OR IGNORE, for example, they add no row.
+   * Call this before each statement, with `next` if it puts saved rows back. The table is counted before and after a
+   * series of such statements: with OR IGNORE, for example, they add no row.
    */
   prepareFor(next: Refill | undefined): void {
     const last = this.#putBack;
     if (last?.table === next?.table) return;
-    if (last?.before) {
-      const rows = this.#lineage.of(last.table);
-      const freed = (this.#freed.get(rows) ?? 0) + last.before - this.#count(last.table);
-      this.#freed.set(rows, freed);
-      if (freed < 0) this.#doubled ??= last;
-    }
+    if (last?.before && this.#count(last.table) > last.before) this.#doubled ??= last;
     this.#putBack = next && { ...next, before: this.#count(next.table) };
     // Even if nothing is doubled, the kept rows would hide what a function has left out or changed.
     if (this.#isFunction && this.#putBack?.before) this.#doubled ??= next;

@@ -1,75 +1,30 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
-  Backfill,
-  Release,
-  SchemaCluster,
-} from '../../../../../test/support/machine/schema-cluster.ts';
-import { splitStatements } from '../../../../common/sql/index.ts';
-import { Connection } from '../../../engine/index.ts';
-
-const [OFF, ON] = ['off', 'on'].map((value) => `pragma foreign_keys = ${value};`);
-const ROLE = '(id integer primary key, name)';
-const REBUILD = `create table fresh ${ROLE}; insert into fresh select * from role; drop table role; alter table fresh rename to role;`;
-const REFILL = `create temp table away as select * from role; drop table role; create table role ${ROLE};
-  insert into role select * from away; drop table away;`;
-const PURGE = 'delete from role where id = 2;';
-const RESEED = `${PURGE} insert into role values (2, 'visitor');`;
-const SEED = "replace into role values (3, 'visitor');";
-const REPLACE = "replace into role values (2, 'visitor');";
-const RENUMBER = 'update role set id = 3 where id = 2';
-const MERGE = 'update member set role = 1 where role = 2;';
-const DETACH = "replace into member (rowid, name, role) values (1, 'Ada', null);";
-const SAVE = 'create table saved as select * from member;';
-const PUT_BACK = 'insert into member select * from saved; drop table saved;';
-const ARCHIVE = `create table archive ${ROLE}; insert into archive select * from role; drop table role;`;
-const NEW_ROLES = `create table role ${ROLE}; insert into role values (1, 'a'), (2, 'b');`;
-const rebuildMember = (key = ''): string => `create table fresh (name, role ${key});
-  insert into fresh select * from member; drop table member; alter table fresh rename to member;`;
-const MEMBERS = "select ifnull(group_concat(ifnull(role, '-'), ''), '') from member";
-const LENIENT = { lenient: true };
-const losing = (...mayLoseRows: string[]): object => ({ mayLoseRows });
-
-function firstStep(action: string, more = '') {
-  const sql = `create table role ${ROLE}; insert into role values (1, 'owner'), (2, 'guest');
-    create table member (name, role references role on delete ${action});
-    insert into member values ('Ada', 1), ('Bob', 2); ${more}`;
-  return { name: '0001', kind: 'expand', sql } as const;
-}
-
-function afterFirst(release: Release): SchemaCluster {
-  const cluster = new SchemaCluster();
-  cluster.register('1', release);
-  expect(cluster.migrate(release, '0001').code).toBe('done');
-  return cluster;
-}
-
-/** Applies SQL after `first`. Returns the code of the error, or else the result of `query`: by default each member's role. */
-function outcome(
-  form: string,
-  first: ReturnType<typeof firstStep>,
-  sql: string,
-  options: object = {},
-  query = MEMBERS,
-  written = '',
-): unknown {
-  const release = new Release(first, { name: '0002', kind: 'breaking', sql });
-  const cluster = afterFirst(release);
-  for (const each of splitStatements(written)) cluster.world.run(each, [], { session: 6 });
-  const before = cluster.look(query);
-  const asFunction = (): { code: string } => {
-    const session = { session: 7 };
-    cluster.begin(release, '0002', session, { mayRerun: true, ...options });
-    for (const each of splitStatements(sql)) {
-      cluster.world.run(each, [], session);
-    }
-    const ended = cluster.ask({ op: 'end', run: 'run-1' }, session);
-    return ended.answer.outcome === 'rerun' ? asFunction() : ended;
-  };
-  const { code } = form === 'file' ? cluster.migrate(release, '0002', options) : asFunction();
-  if (code === 'done') return cluster.look(query);
-  expect(cluster.look(query)).toEqual(before);
-  return code;
-}
+  ARCHIVE,
+  afterFirst,
+  DETACH,
+  firstStep,
+  LENIENT,
+  losing,
+  MEMBERS,
+  MERGE,
+  NEW_ROLES,
+  OFF,
+  ON,
+  outcome,
+  PURGE,
+  PUT_BACK,
+  REBUILD,
+  REFILL,
+  RENUMBER,
+  REPLACE,
+  RESEED,
+  ROLE,
+  rebuildMember,
+  SAVE,
+  SEED,
+} from '../../../../../test/support/machine/foreign-key-migrations.ts';
+import { Backfill, Release } from '../../../../../test/support/machine/schema-cluster.ts';
 
 describe.each(['file', 'function'])('a %s', (form) => {
   it.each(['cascade', 'set null', 'set default', 'restrict'])(
@@ -183,191 +138,6 @@ describe.each(['file', 'function'])('a %s', (form) => {
   });
 });
 
-it.each([
-  ['cascade', RESEED, losing('role'), 'ROWCOUNT_TRIPWIRE'],
-  ['cascade', `${RESEED} insert into member values ('Cy', 1)`, {}, 'ROWCOUNT_TRIPWIRE'],
-  ['cascade', "replace into role values (2, 'visitor')", {}, 'ROWCOUNT_TRIPWIRE'],
-  ['cascade', "replace into role values (3, 'visitor')", {}, '12'],
-  ['cascade', RESEED, losing('member'), '1'],
-  ['cascade', RESEED, { ...LENIENT, ...losing('*') }, '12'],
-  ['cascade', OFF + RESEED, {}, '12'],
-  ['cascade', SEED + RESEED, {}, 'ROWCOUNT_TRIPWIRE'],
-  [
-    'cascade',
-    `${SEED + OFF + PURGE} delete from member where role = 2; insert into member values ('Bob', 3)`,
-    {},
-    '13',
-  ],
-  ['cascade', `update member set role = 1; ${PURGE}`, losing('role'), '11'],
-  ['cascade', "insert into member values ('Cy', 3); insert into role values (3, 'new')", {}, '123'],
-  ['set null', RESEED, losing('role'), 'ROWCOUNT_TRIPWIRE'],
-  ['set null', RESEED, losing('member'), '1-'],
-  ['set null on update cascade', RENUMBER, {}, '13'],
-  ['restrict on update set null', RENUMBER, {}, 'ROWCOUNT_TRIPWIRE'],
-  ['restrict', RESEED, {}, 'FK_VIOLATION'],
-  ['no action', `pragma defer_foreign_keys = on; ${RESEED}`, {}, '12'],
-  ['no action deferrable initially deferred', RESEED, {}, '12'],
-  ['no action deferrable initially deferred', PURGE, losing('role'), 'FK_VIOLATION'],
-])(
-  'a file that begins without foreign keys acts as in SQLite, but loses nothing unasked: on delete %s: %s %o',
-  (action, sql, options, expected) => {
-    expect(outcome('file', firstStep(action), OFF + REBUILD + ON + sql, options)).toBe(expected);
-    const precaution = 'drop table if exists other; create table other (a);';
-    // With '*', version 0.4.0 has not turned foreign keys off for this file.
-    if (!('lenient' in options))
-      expect(outcome('file', firstStep(action), precaution + sql, options)).toBe(expected);
-  },
-);
-
-describe.each([
-  ['cascade', 'ROWCOUNT_TRIPWIRE'],
-  ['set null', 'ROWCOUNT_TRIPWIRE'],
-  ['restrict', 'FK_VIOLATION'],
-  ['no action', 'FK_VIOLATION'],
-])('a file deletes a parent row before its references: on delete %s', (action, refusal) => {
-  const start = OFF + REBUILD + ON + PURGE;
-  const SUCCESSOR = "insert into role (name) values ('admin');";
-
-  it.each([
-    [MERGE + SUCCESSOR, '11'],
-    [`update member set role = 3 where role = 2; ${SEED}`, '13'],
-    [`update member set role = 3 where role = 2; ${SUCCESSOR + SEED}`, '13'],
-    [`update member set role = 3 where role = 1; ${SUCCESSOR + SEED}`, refusal],
-    ["delete from member where role = 2; insert into member values ('Cy', 1)", '11'],
-    [`${SEED} create index named on role (name); update member set role = 3 where role = 2`, '13'],
-    ['update member set role = 1 where role is null', refusal],
-    [SUCCESSOR + MERGE, refusal],
-    [`${OFF + SEED} update role set name = 'x'; update role set rowid = 2 where id = 3`, refusal],
-    [`alter table role rename to rank; insert into rank values (2, 'admin')`, refusal],
-    [rebuildMember(), '12'],
-    [rebuildMember('references role'), refusal],
-    [rebuildMember('references role') + MERGE, '11'],
-  ])('%s', (sql, expected) => {
-    expect(outcome('file', firstStep(action), start + sql, losing('role'))).toBe(expected);
-  });
-
-  it('tells its own orphans from older ones', () => {
-    const orphan = `${OFF} insert into member values ('Cy', 9)`;
-    const run = (sql: string): unknown =>
-      outcome('file', firstStep(action), start + sql, losing('role'), MEMBERS, orphan);
-    expect(run(MERGE)).toBe('119');
-    expect(run('update member set role = 1 where role = 9')).toBe(refusal);
-  });
-
-  it('must change every referring table, and fires triggers once', () => {
-    const first = firstStep(
-      action,
-      `create table post (role primary key references role on delete ${action}) without rowid;
-      insert into post values (2); create table audit (name);
-      create trigger audited before delete on role begin insert into audit values (old.name); end`,
-    );
-    const audited = 'select group_concat(name) from audit';
-    const run = (sql: string): unknown =>
-      outcome('file', first, OFF + ON + PURGE + MERGE + sql, losing('role'), audited);
-    expect(run('update post set role = 1')).toBe('guest');
-    expect(run(SUCCESSOR)).toBe(refusal);
-  });
-});
-
-describe('a file that may lose referring rows', () => {
-  const run = (first: ReturnType<typeof firstStep>, sql: string, query = MEMBERS): unknown =>
-    outcome('file', first, OFF + REBUILD + ON + sql, losing('*'), query);
-  const THIRD = "insert into role values (3, 'third'); insert into member values ('Cy', 3);";
-  const PURGE_THIRD = 'delete from role where id = 3;';
-
-  it.each([
-    ['cascade', PURGE + MERGE, '113'],
-    ['set null', PURGE + MERGE, '113'],
-    [
-      'cascade',
-      `${PURGE} update member set role = 9 where role = 2; insert into role values (9, 'new')`,
-      '193',
-    ],
-    ['cascade', `${PURGE} update member set role = 9 where role = 2`, 'FK_VIOLATION'],
-    ['cascade', `${PURGE + PURGE_THIRD} update member set role = 1`, '111'],
-    ['cascade', PURGE + MERGE + PURGE_THIRD, '1'],
-    ['cascade', `${PURGE} alter table member add deputy references role; ${MERGE}`, '113'],
-    ['cascade', PURGE + OFF + rebuildMember('references role') + MERGE, '113'],
-    ['cascade', PURGE + OFF + rebuildMember('references role'), '13'],
-    ['cascade', `create trigger moved after delete on role begin ${MERGE} end; ${PURGE}`, '113'],
-    [
-      'cascade',
-      `create table log (id integer primary key); create table note (log references log);
-      create trigger logged after delete on role begin insert into log values (old.id); end; ${PURGE + MERGE}`,
-      '113',
-    ],
-    ['cascade', `${PURGE} update member set role = 1 where role = 3`, '11'],
-    ['set null', `${PURGE} update member set role = 3 where role is null`, '133'],
-    ['cascade', `${PURGE} insert into member (rowid, role) values (2, 3)`, '133'],
-    ['cascade', `${PURGE} insert into missing values (1)`, 'MIGRATION_FAILED'],
-    ['cascade', `${PURGE} insert or rollback into role values (1, 'x')`, 'MIGRATION_FAILED'],
-  ])('cascades unless it changes them all itself: on delete %s: %s', (action, sql, expected) => {
-    expect(run(firstStep(action, THIRD), sql)).toBe(expected);
-  });
-
-  it.each([
-    `create view shown as select * from member; pragma legacy_alter_table = off; ${PURGE + MERGE}
-      pragma legacy_alter_table = on; ${rebuildMember()}`,
-    `${PURGE} update member set role = 1 where name like 'BOB'; pragma case_sensitive_like = on`,
-    `pragma legacy_alter_table = off; create view shown as select * from member; ${PURGE + MERGE}
-      alter table member rename to person; drop view shown; create view shown as select * from person;
-      alter table person rename to member; pragma legacy_alter_table = on; select * from shown`,
-  ])('has each pragma from its own place on: %s', (sql) => {
-    expect(run(firstStep('cascade'), sql)).toBe('11');
-  });
-
-  it('has its constraints checked until it turns them off', () => {
-    const first = firstStep('cascade', 'create table checked (n check (n > 0))');
-    const sql = `${PURGE + MERGE}
-      insert or ignore into checked values (0), (1); pragma ignore_check_constraints = on`;
-    expect(run(first, sql, 'select count(*) from checked')).toBe(1);
-  });
-
-  it('does not cascade to make the option recreate succeed', () => {
-    const first = firstStep('cascade', 'create unique index one on member (role)');
-    const sql = `-- quorate: recreate=member\n${OFF + rebuildMember('references role on delete cascade')}`;
-    expect(outcome('file', first, sql + ON + PURGE + MERGE, losing('*'))).toBe('MIGRATION_FAILED');
-  });
-
-  it('changes nothing if its time runs out, and does not cascade for that reason', () => {
-    const slow =
-      'with recursive c(n) as (select 1 union all select n + 1 from c where n < 200000) select max(n) from c;';
-    const sql = OFF + ON + PURGE + slow + MERGE;
-    const release = new Release(firstStep('cascade'), { name: '0002', kind: 'breaking', sql });
-    const cluster = afterFirst(release);
-    const { clock } = cluster.world;
-    clock.tickMs = 1;
-    const late = cluster.migrate(release, '0002', { ...losing('*'), stallMs: 50 });
-    clock.tickMs = 0;
-    expect([late.code, cluster.look(MEMBERS)]).toEqual(['MIGRATION_STALL', '12']);
-    clock.advance(10_000);
-    const { code } = cluster.migrate(release, '0002', losing('*'));
-    expect([code, cluster.look(MEMBERS)]).toEqual(['done', '11']);
-  });
-
-  it('keeps a subtree that it moves after deleting its root', () => {
-    const tree = `create table folder (id integer primary key, parent references folder on delete cascade);
-      insert into folder values (1, null), (2, 1), (3, 2), (4, 3)`;
-    const sql = 'delete from folder where id = 2; update folder set parent = 1 where parent = 2';
-    expect(run(firstStep('cascade', tree), sql, 'select group_concat(id) from folder')).toBe(
-      '1,3,4',
-    );
-  });
-
-  it('archives them after deleting their parent, with the right counters', () => {
-    const sql = `insert into role values (7, 'new'); ${PURGE}
-      insert into gone select name || changes() || last_insert_rowid() from member where role = 2;
-      delete from member where role = 2`;
-    expect(
-      run(
-        firstStep('cascade', 'create table gone (note)'),
-        sql,
-        'select group_concat(note) from gone',
-      ),
-    ).toBe('Bob17');
-  });
-});
-
 describe('a referring table that is filled again without being read', () => {
   const REGENERATE = "insert into member select iif(id = 1, 'Ada', 'Bob'), id from role;";
   const OTHERS = "insert into member values ('Cy', 2), ('Di', 1);";
@@ -429,52 +199,19 @@ it.each([
 });
 
 it.each([
-  ['where role is null', 'MIGRATION_FAILED'],
-  ['where role = 2', 'MIGRATION_FAILED'],
-  ['where name in (select name from saved)', '12'],
+  [`${REFILL} delete from member where role = 2; ${PUT_BACK}`, 'MIGRATION_FAILED'],
   [
-    "where role = 1; insert into member values ('Cy', null); delete from member where role = 2",
-    '-12',
+    `${REFILL} insert into member select * from saved; delete from member where role = 2`,
+    'MIGRATION_FAILED',
   ],
-])('a file puts back only as many rows as it has deleted: %s', (where, expected) => {
-  for (const rebuild of [REBUILD, REFILL]) {
-    const sql = `${SAVE + rebuild} delete from member ${where}; analyze; ${PUT_BACK}`;
-    expect(outcome('file', firstStep('cascade'), sql, losing('role'))).toBe(expected);
-  }
-});
-
-it.each([
-  ['name text collate nocase', 'text', "'a'", "'A'"],
-  ['name int', 'text', '1', "'1'"],
-  ['name text', 'int', "'1'", '1'],
-  ['name blob', 'blob', "x'00ff'", "x'00ff'"],
-])('a reference to a deleted key is matched as in SQLite: %s', (column, type, key, reference) => {
-  const first = firstStep(
-    'cascade',
-    `create table tag (${column} primary key); insert into tag values (${key});
-    create table post (tag ${type} references tag on delete cascade); insert into post values (${reference})`,
-  );
-  const run = (sql: string): unknown =>
-    outcome(
-      'file',
-      first,
-      `${OFF + ON} delete from tag; ${sql}`,
-      losing('*'),
-      'select count(*) from post',
-    );
-  expect(run(`insert into tag values (${key})`)).toBe(0);
-  expect(run('update post set tag = 7; insert into tag values (7)')).toBe(1);
-});
-
-it('the statements of a seed share their triggers', () => {
-  const triggersFor = (statements: number): number => {
-    const execute = vi.spyOn(Connection.prototype, 'execute');
-    expect(outcome('file', firstStep('cascade'), OFF + ON + SEED.repeat(statements))).toBe('12');
-    const created = execute.mock.calls.filter(([sql]) => sql.startsWith('create temp trigger'));
-    execute.mockRestore();
-    return created.length;
-  };
-  expect(triggersFor(20)).toBe(triggersFor(1));
+  [`${REFILL} delete from member where name in (select name from saved); ${PUT_BACK}`, '12'],
+  [
+    `${REBUILD} delete from member where role = 2;
+    insert into member select value, role from saved, json_each('[1, 2]') where role = 2`,
+    '122',
+  ],
+])('a file deletes some rows and puts saved ones back: %s', (sql, expected) => {
+  expect(outcome('file', firstStep('cascade'), SAVE + sql, losing('role'))).toBe(expected);
 });
 
 it('nothing cascades in a file with a rebuild and no pragma', () => {

@@ -93,7 +93,7 @@ export class ForeignKeyRule {
     const lineage = this.#lineage;
     const isFunction = script === undefined;
     this.#refilled = new RefilledTables(sql, lineage, options.mayLoseRows, isFunction);
-    this.#saved = new SavedRows(sql, lineage, this.#refilled, isFunction);
+    this.#saved = new SavedRows(sql, lineage, this.#refilled, isFunction, this.#beginsOn);
     this.#drops = new FunctionDrops(sql, lineage, options.actingDrops);
     if (isFunction || this.#beginsOn) return;
     this.#violations.watch(writingWords(script));

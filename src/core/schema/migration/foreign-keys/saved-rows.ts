@@ -1,4 +1,4 @@
-import { type Change, type ChangeOf, changeOf, wordsOf } from '../../../../common/sql/index.ts';
+import { type ChangeOf, changeOf, wordsOf } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
 import type { ForeignKey } from '../catalog.ts';
 import { accessRequests } from '../judgement/compile.ts';
@@ -26,6 +26,8 @@ export class SavedRows {
   readonly #lineage: Lineage;
   readonly #refilled: RefilledTables;
   readonly #isFunction: boolean;
+  /** Whether the migration begins with foreign keys on, so that its DROPs cascaded in version 0.4.0. */
+  readonly #beginsOn: boolean;
   readonly #holders = new Map<string, Set<Holder>>();
   /** The saved tables whose rows a DROP has kept, or has deleted if it `acts`. */
   readonly #kept = new Map<string, { drop: Drop; rows: Rows; holders: Set<Holder> }>();
@@ -34,11 +36,18 @@ export class SavedRows {
   /** The DROPs that have kept references which the function then sets from saved values. */
   readonly #restored = new Set<Drop>();
 
-  constructor(sql: InternalSql, lineage: Lineage, refilled: RefilledTables, isFunction: boolean) {
+  constructor(
+    sql: InternalSql,
+    lineage: Lineage,
+    refilled: RefilledTables,
+    isFunction: boolean,
+    beginsOn: boolean,
+  ) {
     this.#sql = sql;
     this.#lineage = lineage;
     this.#refilled = refilled;
     this.#isFunction = isFunction;
+    this.#beginsOn = beginsOn;
   }
 
   has(table: string): boolean {
@@ -62,7 +71,9 @@ export class SavedRows {
     const words = wordsOf(statement);
     const change = changeOf(words);
     const sources = sourcesOf(this.#sql, statement, words);
-    this.#refilled.prepareFor(this.#followRefill(change, sources));
+    this.#refilled.prepareFor(
+      change.kind === 'insert' ? this.#followInsert(change.table, sources) : undefined,
+    );
     this.#lineage.follow(change, sources);
     switch (change.kind) {
       case 'insert':
@@ -76,9 +87,9 @@ export class SavedRows {
         this.#watchRestore(statement, change);
         break;
       case 'delete':
-        if (!change.where) this.#kept.delete(change.table);
-        // A function may or may not have made room for the saved rows. Those of a file are counted.
-        else if (this.#isFunction) this.#kept.get(change.table)?.holders.clear();
+        // A DELETE of some rows may or may not make room for the saved ones. A file that begins without keys is trusted.
+        if (change.where && this.#isFunction) this.#kept.get(change.table)?.holders.clear();
+        else if (!change.where || !this.#beginsOn) this.#kept.delete(change.table);
         break;
       case 'rename-table':
       case 'drop-table': {
@@ -106,14 +117,11 @@ export class SavedRows {
     }
   }
 
-  /** Notices a statement that may put saved rows back, or make room for them. Returns it if the table has kept its rows. */
-  #followRefill(change: Change, sources: readonly string[]): Refill | undefined {
-    if (change.kind !== 'insert' && change.kind !== 'delete') return undefined;
-    const { table } = change;
+  /** Notices an INSERT that may put saved rows back. Returns it if the table has kept its rows. */
+  #followInsert(table: string, sources: readonly string[]): Refill | undefined {
     const kept = this.#kept.get(table);
     if (kept === undefined) return undefined;
     const { drop, rows, holders } = kept;
-    if (change.kind === 'delete') return this.#isFunction ? undefined : { table, drop };
     const isCopy = sources.some((each) => holders.has(each));
     if (!isCopy && !this.#mayUse(rows, sources)) return undefined;
     if (!drop.acts) return { table, drop };
