@@ -102,6 +102,13 @@ async function expectedOf(tool, file, migration) {
   return own.hasOrphans ? bySqlite('the tool leaves orphans') : { basis: 'tool', ...own };
 }
 
+/** Whether RESTRICT stops a REPLACE after a file's rebuild. Version 0.4.0 applied that without a loss, so it must keep its result. */
+function isRestrictedReplace(tool, { generated }, edit, { error }) {
+  const isRebuildFile = tool.filesOf && String(generated).includes('PRAGMA foreign_keys=OFF');
+  // SQLite carries out RESTRICT as a trigger.
+  return isRebuildFile && edit?.kind === 'replace' && error?.code === 'SQLITE_CONSTRAINT_TRIGGER';
+}
+
 /** Returns the migration with the remedy that an error offers; undefined if it offers none that is left to try. */
 function withRemedy(tool, migration, { detach, prefersOff }, { message }) {
   const { appended, mayLoseRows } = migration;
@@ -150,7 +157,11 @@ async function* runHistory(tool, name, db, steps) {
       if (fault) return yield { ...report, fault, migration };
       migration = corrected;
     }
-    const expected = await expectedOf(tool, file, migration);
+    let expected = await expectedOf(tool, file, migration);
+    if (isRestrictedReplace(tool, migration, edit, expected)) {
+      const appended = [OFF, ...migration.appended];
+      expected = { ...(await expectedOf(tool, file, { ...migration, appended })), basis: '0.4.0' };
+    }
     const fault = expected.error
       ? `it is applied, but fails on SQLite: ${expected.error.message}`
       : differenceOf(expected.contents, await contents());
