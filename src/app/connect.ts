@@ -14,7 +14,7 @@ import type {
   PlainRow,
   PlainRows,
 } from '../client/public.ts';
-import { checkOption, type OptionRule } from '../common/base/index.ts';
+import { checkOption, type OptionRule, sharedValue } from '../common/base/index.ts';
 import { openBackgroundNetwork, openNetwork, processName } from '../common/platform/index.ts';
 import type { TlsOptions, TlsTrust } from '../common/platform/public.ts';
 import { openSchema } from '../migrations/index.ts';
@@ -112,7 +112,7 @@ interface SharedClient {
   users: number;
 }
 
-const sharedClients = new Set<SharedClient>();
+const sharedClients = sharedValue('clients', () => new Set<SharedClient>());
 
 /** Returns a new client or, once the cluster has `CLIENTS_MAX` clients, the one with the fewest users. */
 function useClient({ servers, tls, token, keepsAlive = true }: ClientSettings): SharedClient {

@@ -5,6 +5,8 @@ import {
   QuorateError,
   type QuorateErrorOptions,
   type RequestFailure,
+  shareClass,
+  sharedValue,
 } from '../common/base/index.ts';
 import type { ExtensionFailure } from '../common/wire/index.ts';
 
@@ -16,7 +18,7 @@ export interface FailureDetails {
   readonly statementsInEffect: number;
 }
 
-const details = new WeakMap<QuorateError, FailureDetails>();
+const details = sharedValue('failure-details', () => new WeakMap<QuorateError, FailureDetails>());
 
 /** Returns the details of an error that came from a server; undefined for other errors. */
 export function failureDetails(error: QuorateError): FailureDetails | undefined {
@@ -42,6 +44,7 @@ export class PartialScriptError extends QuorateError {
     if (known !== undefined) details.set(this, known);
   }
 }
+shareClass(PartialScriptError, 'PartialScriptError');
 
 /** Returns the error of the failed statement alone, for interfaces that report a script's failure as SQLite does. */
 export function statementErrorOf(error: QuorateError): QuorateError {

@@ -1,4 +1,4 @@
-import { QuorateError } from '../common/base/index.ts';
+import { QuorateError, shareClass } from '../common/base/index.ts';
 import {
   autoTerms,
   backfillChecksum,
@@ -348,6 +348,7 @@ export class Migrations {
     return same ? this : new Migrations(this.#options, { ...this.#variant, recorded });
   }
 }
+shareClass(Migrations, 'Migrations');
 
 /** Returns the schema version, the chain and the contracts that a database has after all migrations of a list. */
 function historyEnd(program: Program, lastName: string): HistoryEnd {

@@ -5,13 +5,14 @@ import {
   type CallOptions,
   changesData,
   countersOf,
+  hasSafeDefaults,
   type ResultSet,
   type Row,
   type Transactional,
   type TransactionMode,
   type TransactionOptions,
 } from '../../client/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, refuseOtherVersion } from '../../common/base/index.ts';
 import { classify, type StatementKind } from '../../common/sql/index.ts';
 import { AdapterTransaction } from './adapter-transaction.ts';
 import {
@@ -45,7 +46,12 @@ export class AdapterDatabase<D extends object = Row> {
   readonly #settles: boolean;
   readonly #reportsFailedRollback: boolean;
 
-  constructor(database: Transactional<D>, settles = false, reportsFailedRollback = false) {
+  constructor(
+    database: Transactional<D>,
+    settles = hasSafeDefaults(database),
+    reportsFailedRollback = false,
+  ) {
+    refuseOtherVersion(database, 'a database');
     this.#database = database;
     this.#settles = settles;
     this.#reportsFailedRollback = reportsFailedRollback;

@@ -8,7 +8,7 @@ import {
   type Transaction,
   type Transactional,
 } from '../../client/index.ts';
-import { QuorateError, randomId } from '../../common/base/index.ts';
+import { QuorateError, randomId, sharedValue } from '../../common/base/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import { repeating, withoutEffect } from './failover.ts';
 
@@ -56,7 +56,7 @@ export async function hasUnversionedMarkers(database: Transactional): Promise<bo
   return found !== undefined;
 }
 
-const tableCreations = new WeakMap<object, Promise<unknown>>();
+const tableCreations = sharedValue('marker-tables', () => new WeakMap<object, Promise<unknown>>());
 
 /**
  * Called before a concurrent transaction. If its commit created the table, that change of the schema would make all
@@ -75,10 +75,10 @@ export function createMarkerTable(database: Transactional<object>): Promise<unkn
 }
 
 /** The markers of each database that no write is using. All adapters of a process share them. */
-const idle = new WeakMap<object, Marker[]>();
+const idle = sharedValue('idle-markers', () => new WeakMap<object, Marker[]>());
 
 /** The fencing token with which each database handle writes, if any. */
-const tokens = new WeakMap<object, number>();
+const tokens = sharedValue('fencing-tokens', () => new WeakMap<object, number>());
 
 /** Makes the recorded writes of a new handle fail with LOCK_LOST once a greater token has claimed the database. */
 export function writeWithToken(database: Transactional, token: number): void {
@@ -140,12 +140,17 @@ export class Marker {
         `${randomId(random).toString(36)}-${randomId(random).toString(36)}`,
         tokens.get(handle),
       );
-    marker.#number++;
+    marker.advance();
     try {
       return await write(marker);
     } finally {
       markers.push(marker);
     }
+  }
+
+  /** Begins the next write. Not private, since an idle marker may come from another copy of the package. */
+  advance(): void {
+    this.#number++;
   }
 
   /** The statement that records the write, and the counters of the statement before it. */

@@ -4,6 +4,7 @@ import {
   type Transaction,
   type Transactional,
 } from '../../client/index.ts';
+import { sharedValue } from '../../common/base/index.ts';
 
 /** Lets the owner of a database handle refuse recorded writes while their transaction has the write lock. */
 export interface WriteCheck {
@@ -20,7 +21,7 @@ export interface TransactionCheck {
   committed(): void;
 }
 
-const checks = new WeakMap<object, WriteCheck>();
+const checks = sharedValue('write-checks', () => new WeakMap<object, WriteCheck>());
 
 export function checkWrites(database: Transactional, check: WriteCheck): void {
   checks.set(databaseHandleOf(database), check);

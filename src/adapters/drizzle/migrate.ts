@@ -1,7 +1,7 @@
 import { migrationsFromFolder } from '../../app/index.ts';
 import { schemaAccess } from '../../client/index.ts';
 import type { AnyDatabase, Schema, SchemaOptions } from '../../client/public.ts';
-import { ignore, QuorateError } from '../../common/base/index.ts';
+import { ignore, QuorateError, sharedValue } from '../../common/base/index.ts';
 import { adoptHistory, type Migrations } from '../../migrations/public.ts';
 
 export interface MigrateConfig extends Omit<SchemaOptions, 'migrations'> {
@@ -12,7 +12,7 @@ export interface MigrateConfig extends Omit<SchemaOptions, 'migrations'> {
 }
 
 /** For each database, the migration handle (`Schema`) of the last `migrate` call, which the next call closes. */
-const opened = new WeakMap<AnyDatabase, Schema>();
+const opened = sharedValue('drizzle-migrations', () => new WeakMap<AnyDatabase, Schema>());
 
 /**
  * Applies each missing migration of a drizzle-kit folder once, even if several instances of the application start

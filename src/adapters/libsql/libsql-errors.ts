@@ -1,3 +1,4 @@
+import { shareClass } from '../../common/base/index.ts';
 import { QuorateError } from '../../common/base/public.ts';
 
 /**
@@ -20,6 +21,7 @@ export class LibsqlError extends Error {
     if (cause?.rawCode !== undefined) this.rawCode = cause.rawCode;
   }
 }
+shareClass(LibsqlError, 'LibsqlError');
 
 export class LibsqlBatchError extends LibsqlError {
   override name = 'LibsqlBatchError';
@@ -30,6 +32,7 @@ export class LibsqlBatchError extends LibsqlError {
     this.statementIndex = statementIndex;
   }
 }
+shareClass(LibsqlBatchError, 'LibsqlBatchError');
 
 /** Maps Quorate's error codes to those of `@libsql/client`. */
 const CODES: Readonly<Record<string, string>> = {

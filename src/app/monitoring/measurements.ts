@@ -1,5 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
-import { formatAddress, type LogRecord, parseAddress } from '../../common/base/index.ts';
+import { formatAddress, type LogRecord, parseAddress, VERSION } from '../../common/base/index.ts';
 import {
   addHistograms,
   Latency,
@@ -22,7 +22,6 @@ import { wantedRoles } from '../members/wanted-roles.ts';
 import { sharedSettingsOf, startFlagsOf } from '../node-options/flags.ts';
 import type { NodeServerHandle } from '../node-server/node-server-handle.ts';
 import type { StartOptions } from '../options.ts';
-import { VERSION } from '../version.ts';
 
 /** If the node takes longer than this to return its measurements, its state is reported as 'busy'. In ms. */
 const ANSWER_MS = 500;

@@ -1,13 +1,7 @@
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, valueOfAllVersions } from '../../common/base/index.ts';
 
-const KEY = Symbol.for('quorate.used-directories');
-
-/**
- * The directories with a node in this process. The set is on the global object, since a hot reload loads this module
- * again while the earlier node still runs.
- */
-const used: Set<string> = Reflect.get(globalThis, KEY) ?? new Set();
-Reflect.set(globalThis, KEY, used);
+/** The directories with a node in this process. A hot reload loads this module again while the earlier node still runs. */
+const used = valueOfAllVersions('used-directories', () => new Set<string>());
 
 /** Reserves a directory until the returned function is called. Throws DIRECTORY_LOCKED if it is reserved already. */
 export function useDirectory(directory: string): () => void {

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, refuseOtherVersion } from '../../common/base/index.ts';
 import type { StatementResult } from '../../common/wire/index.ts';
 import type { DatabaseRequest } from '../links/link.ts';
 import { NO_OPTIONS } from '../options.ts';
@@ -85,8 +85,14 @@ export async function withDatabaseNamed<T>(
   return await use(database).finally(() => database.close());
 }
 
+/** Whether adapters default to `settleOutcomes` and `strictDates`. False for an application's wrapper of a database. */
+export function hasSafeDefaults(handle: object | undefined): boolean {
+  return handle instanceof TransactionalHandle && databaseHandleOf(handle).hasSafeDefaults;
+}
+
 function requireInstance<T>(handle: object, type: abstract new (...args: never[]) => T): T {
   if (handle instanceof type) return handle;
+  refuseOtherVersion(handle, 'a database');
   throw new QuorateError(
     'INVALID_ARGUMENT',
     'expected a Quorate database: pass the result of node.database() or connect()',

@@ -1,4 +1,4 @@
-import { checkOption, LIMITS, QuorateError, utf8 } from '../../common/base/index.ts';
+import { checkOption, LIMITS, QuorateError, shareClass, utf8 } from '../../common/base/index.ts';
 import { connectToReplica } from '../backup/backup-source.ts';
 import { notFound, receiveBackup } from '../backup/receive-backup.ts';
 import type { Call } from '../call.ts';
@@ -61,6 +61,8 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   /** True once `close` has begun to refuse new API calls. Transactions that are already open may continue. */
   isClosing = false;
   schema: Schema | undefined;
+  /** Set by `openDatabase`: adapters then default to `settleOutcomes` and `strictDates`. */
+  hasSafeDefaults = false;
   readonly #emitter = new DatabaseEmitter();
   /**
    * The open connections and busy sessions of this database, which `close` must end. Idle sessions are left out:
@@ -301,6 +303,7 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
     this.#onClose();
   }
 }
+shareClass(DatabaseHandle, 'DatabaseHandle');
 
 /** A dedicated connection (`Database.connection`). It has the methods of a database, all run on this connection. */
 class ConnectionHandle extends TransactionalHandle implements DatabaseConnection {

@@ -1,3 +1,4 @@
+import { sharedSymbol } from '../../common/base/index.ts';
 import type { ConnectionCounters, StatementContext } from '../../common/wire/index.ts';
 
 /*
@@ -7,7 +8,7 @@ import type { ConnectionCounters, StatementContext } from '../../common/wire/ind
 
 export type { ConnectionCounters, StatementContext };
 
-const CONTEXT = Symbol('context');
+const CONTEXT = sharedSymbol('statement-context');
 
 /** Adds to the context of parameters, options or a result, and returns that same object. */
 export function withContext<T extends object>(
@@ -20,7 +21,7 @@ export function withContext<T extends object>(
 }
 
 export function contextOf(carrier: object | undefined): StatementContext | undefined {
-  return (carrier as { readonly [CONTEXT]?: StatementContext } | undefined)?.[CONTEXT];
+  return (carrier as Readonly<Record<symbol, StatementContext>> | undefined)?.[CONTEXT];
 }
 
 export function countersOf(carrier: object | undefined): ConnectionCounters | undefined {

@@ -3,6 +3,7 @@ import {
   type LogIndex,
   NO_ROWID,
   QuorateError,
+  sharedValue,
   type Value,
 } from '../../common/base/index.ts';
 import {
@@ -38,7 +39,7 @@ export interface DraftedResult extends StatementResult {
   readonly isRowidHidden: boolean;
 }
 
-const withHiddenRowid = new WeakSet<object>();
+const withHiddenRowid = sharedValue('hidden-rowids', () => new WeakSet<object>());
 
 /**
  * Whether a concurrent transaction has inserted into a table without an INTEGER PRIMARY KEY. An adapter must read
@@ -136,7 +137,7 @@ export function rowFactory(columns: readonly string[], form: RowForm): RowFactor
 }
 
 /** The prototypes of all result rows, so that `isRow` can recognise a row without a marker property. */
-const prototypes = new WeakSet<object>();
+const prototypes = sharedValue('row-prototypes', () => new WeakSet<object>());
 
 export function isRow(value: unknown): boolean {
   return (

@@ -6,6 +6,7 @@ import {
   isPlainObject,
   QuorateError,
   SQLITE,
+  shareClass,
   type Value,
 } from '../../common/base/index.ts';
 import {
@@ -88,6 +89,7 @@ function describeType(value: unknown): string {
 
 /** Positional parameters in which every number is a REAL, as in the synchronous drivers. Only a bigint is an INTEGER. */
 export class ExactValues extends Array<Value> {}
+shareClass(ExactValues, 'ExactValues');
 
 /**
  * Converts parameters for the protocol. Throws the errors of `toValue`, and INVALID_ARGUMENT for anything but an array

@@ -1,4 +1,4 @@
-import { checkOption, QuorateError } from '../../common/base/index.ts';
+import { checkOption, QuorateError, shareClass } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import type { Call } from '../call.ts';
 import { asQuorateError } from '../call-errors.ts';
@@ -199,6 +199,7 @@ export abstract class ExecutorBase implements Executor {
     return prepared<R>(sql, this);
   }
 }
+shareClass(ExecutorBase, 'ExecutorBase');
 
 interface CollectedRows {
   readonly make: RowFactory;

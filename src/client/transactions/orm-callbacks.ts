@@ -1,4 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
+import { sharedValue } from '../../common/base/index.ts';
 import type { TransactionHandle } from './transaction-handle.ts';
 
 /** One call of an ORM's method for transactions. It has no transaction if the ORM has only begun a savepoint. */
@@ -6,7 +7,7 @@ interface OrmCall {
   transaction?: TransactionHandle;
 }
 
-const ormCall = new AsyncLocalStorage<OrmCall>();
+const ormCall = sharedValue('orm-call', () => new AsyncLocalStorage<OrmCall>());
 
 /** Wraps an ORM's method that begins a transaction and runs a callback in it, so that the client runs that callback. */
 export function watchMethod(owner: object, name: string): void {

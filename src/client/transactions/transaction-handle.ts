@@ -1,4 +1,4 @@
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, shareClass } from '../../common/base/index.ts';
 import type { Call } from '../call.ts';
 import {
   atStatement,
@@ -324,3 +324,4 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     return this.rollback();
   }
 }
+shareClass(TransactionHandle, 'TransactionHandle');

@@ -5,7 +5,7 @@ import {
   type SchemaOptions,
   schemaAccess,
 } from '../../client/index.ts';
-import { isPromise, QuorateError, silent } from '../../common/base/index.ts';
+import { isPromise, QuorateError, refuseOtherVersion, silent } from '../../common/base/index.ts';
 import { declarationOf, type ParticipantClaim } from '../../common/migration-rules/index.ts';
 import { Migrations } from '../define.ts';
 import { asOperator } from '../operate.ts';
@@ -120,6 +120,7 @@ function refuseTasks(migrations: readonly Migrations[]): void {
 
 function defined(declared: DeclaredMigrations): Migrations {
   if (declared instanceof Migrations) return declared;
+  refuseOtherVersion(declared, 'migrations');
   throw new QuorateError(
     'BAD_MIGRATIONS',
     isPromise(declared)

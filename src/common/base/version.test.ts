@@ -3,6 +3,6 @@ import { expect, test } from 'vitest';
 import { VERSION } from './version.ts';
 
 test('the version is that of the package', () => {
-  const manifest = readFileSync(new URL('../../package.json', import.meta.url), 'utf8');
+  const manifest = readFileSync(new URL('../../../package.json', import.meta.url), 'utf8');
   expect(JSON.parse(manifest).version).toBe(VERSION);
 });
