@@ -2,9 +2,10 @@ import type { DrizzleConfig } from 'drizzle-orm';
 import type { BatchItem, BatchResponse } from 'drizzle-orm/batch';
 import * as driver from 'drizzle-orm/libsql/driver-core';
 import type { SQLiteTransactionConfig } from 'drizzle-orm/sqlite-core';
-import type { AnyDatabase } from '../../client/public.ts';
+import type { AnyDatabase, CallOptions, ChangesOptions } from '../../client/public.ts';
 import type { Client } from '../libsql/index.ts';
 import { openClient } from '../libsql/libsql-client.ts';
+import { liveQueries } from './live.ts';
 import { adaptDates, type Dialect, refuseDates } from './parameters.ts';
 import { correctBatches, correctRawRows } from './raw-rows.ts';
 import { adaptTransactions, type DrizzleInternals } from './transactions.ts';
@@ -43,6 +44,13 @@ export interface TransactionConfig extends SQLiteTransactionConfig {
   readonly retries?: number | undefined;
 }
 
+/** The options of a live query. They mean the same as for `live` of a Quorate database. */
+export type LiveOptions = Pick<
+  CallOptions,
+  'signal' | 'timeoutMs' | 'consistency' | 'maxStaleness'
+> &
+  Pick<ChangesOptions, 'tables'>;
+
 /** The `tx` that Drizzle passes to the callback of a transaction. */
 export type DrizzleTransaction<T extends Tables> = Parameters<
   Parameters<DrizzleDatabase<T>['transaction']>[0]
@@ -59,6 +67,15 @@ export interface QuorateDrizzle<T extends Tables = Record<string, never>>
   batch<U extends BatchItem<'sqlite'>, Q extends Readonly<[U, ...U[]]>>(
     queries: Q,
   ): Promise<BatchResponse<Q>>;
+  /**
+   * Yields what awaiting `query` returns, and yields it again whenever it has changed. Leaving the loop, or the iterator's
+   * `return()`, ends the query without an error. If the query fails or `signal` is aborted, the loop throws a QuorateError.
+   * @example for await (const notes of db.live(db.select().from(note))) show(notes);
+   */
+  live<Q extends BatchItem<'sqlite'>>(
+    query: Q,
+    options?: LiveOptions,
+  ): AsyncIterableIterator<Awaited<Q>>;
   readonly $client: AnyDatabase;
 }
 
@@ -68,7 +85,7 @@ export interface QuorateDrizzle<T extends Tables = Record<string, never>>
  */
 const { construct } = driver as unknown as {
   construct<T extends Tables>(
-    client: Client,
+    client: Pick<Client, 'batch'>,
     config: DrizzleConfig<T>,
   ): QuorateDrizzle<T> & DrizzleInternals & { readonly dialect: Dialect };
 };
@@ -84,14 +101,20 @@ export function drizzle<T extends Tables = Record<string, never>>({
   strictDates,
   ...config
 }: Config<T>): QuorateDrizzle<T> {
+  const checkArguments = strictDates ? refuseDates : undefined;
   const client = openClient(
     { database, settleOutcomes, driverDefaults },
-    { reportsFailedRollback: true, checkArguments: strictDates ? refuseDates : undefined },
+    { reportsFailedRollback: true, checkArguments },
   );
   const db = construct<T>(client, config);
   adaptDates(db.dialect, strictDates);
   correctRawRows(db.session);
   correctBatches(db.session);
   adaptTransactions(db, client);
-  return Object.assign(db, { $client: database });
+  const live = liveQueries(
+    database,
+    { intMode: 'number', driverDefaults: driverDefaults === true, checkArguments },
+    (other) => construct(other, {}).session,
+  );
+  return Object.assign(db, { $client: database, live });
 }

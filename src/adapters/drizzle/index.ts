@@ -6,6 +6,7 @@ export {
   type Config,
   type DrizzleTransaction,
   drizzle,
+  type LiveOptions,
   type QuorateDrizzle,
   type TransactionConfig,
 } from './drizzle.ts';

@@ -31,7 +31,10 @@ const CHANGED_TABLES = `
   select quorate_changes(:after, (select json_group_array(json_array(tbl_name, rootpage)) from sqlite_schema where rootpage > 0)) as answer`;
 const CHANGES_OPTIONS = ['tables', 'rows', 'after', 'signal'];
 
-type LiveOptions = CallOptions & Pick<ChangesOptions, 'tables'>;
+interface LiveOptions<R> extends CallOptions, Pick<ChangesOptions, 'tables'> {
+  /** For an adapter, which needs the columns too: returns what is yielded in place of a result's rows. */
+  readonly mapResult?: (result: ResultSet) => Promise<R[]>;
+}
 
 /** Checks what the two forms of `changes()` have in common. Throws INVALID_ARGUMENT. */
 export function checkChangesOptions(
@@ -170,7 +173,7 @@ export class TableChanges {
   live<R extends object>(
     sql: string,
     args: Args | undefined,
-    options: LiveOptions,
+    options: LiveOptions<R>,
   ): AsyncIterableIterator<R[]> {
     if (options.tables !== undefined) checkTableNames('tables', options.tables);
     return cancellable(
@@ -182,7 +185,7 @@ export class TableChanges {
   async *#live<R extends object>(
     sql: string,
     args: Args | undefined,
-    { tables, ...options }: LiveOptions & { readonly signal: AbortSignal },
+    { tables, mapResult, ...options }: LiveOptions<R> & { readonly signal: AbortSignal },
   ): AsyncGenerator<R[], void, undefined> {
     const { signal } = options;
     // Only the first read uses the caller's consistency options. Later ones accept any replica that has the change.
@@ -192,7 +195,7 @@ export class TableChanges {
     const news = this.#follow(result.index, tables, signal);
     for (;;) {
       const text = fingerprint(result);
-      if (text !== shown) yield rowsAs<R>(result.rows);
+      if (text !== shown) yield mapResult?.(result) ?? rowsAs<R>(result.rows);
       shown = text;
       const change = await news.next();
       if (change.done) return;
