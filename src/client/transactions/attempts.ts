@@ -10,6 +10,7 @@ const REPEATABLE_MAX = 10;
 
 interface BegunTransaction {
   readonly rolledBack: boolean;
+  readonly mayBeCommitted?: boolean;
   readonly pausedMs?: number;
 }
 
@@ -29,12 +30,16 @@ export class Attempt {
   /** Returns the attempt to which a transaction that begins now belongs. A timer may keep a context beyond its end. */
   static current(): Attempt | undefined {
     const attempt = current.getStore();
-    return attempt === undefined || attempt.#isOver ? undefined : attempt;
+    return attempt === undefined || attempt.isOver ? undefined : attempt;
   }
 
   /** Runs a transaction's callback. The transactions that it begins are its side effects, and belong to no attempt. */
   static leave<T>(callback: () => T): T {
     return current.getStore() === undefined ? callback() : current.run(undefined, callback);
+  }
+
+  get isOver(): boolean {
+    return this.#isOver;
   }
 
   async run<T>(work: () => PromiseLike<T>): Promise<T> {
@@ -60,6 +65,17 @@ export class Attempt {
   get isRolledBack(): boolean {
     const transactions = this.#transactions;
     return transactions.length > 0 && transactions.every(({ rolledBack }) => rolledBack);
+  }
+
+  /** Whether the function could still be repeated if a transaction that begins now conflicts. */
+  get isRepeatable(): boolean {
+    return this.#transactions.length === 0 || this.isRolledBack;
+  }
+
+  /** Whether a function that has failed may leave changes. If its only transaction is open, the ORM is rolling that back. */
+  get mayHaveEffect(): boolean {
+    const transactions = this.#transactions;
+    return transactions.length > 1 ? !this.isRolledBack : transactions[0]?.mayBeCommitted === true;
   }
 
   get pausedMs(): number | undefined {
@@ -94,9 +110,10 @@ export async function withRetries<T>(retries: number, transaction: Rerunnable<T>
   }
 }
 
-/** A transaction without retries of its own may be part of an attempt. */
+/** A transaction without retries of its own may be part of an attempt. It cannot rely on a retry once another has committed. */
 export function inheritedKind(): AttemptKind {
-  return Attempt.current()?.kind ?? 'ordinary';
+  const attempt = Attempt.current();
+  return attempt?.isRepeatable || attempt?.kind === 'last' ? attempt.kind : 'ordinary';
 }
 
 /** `earlier` is the number of runs that have failed. */

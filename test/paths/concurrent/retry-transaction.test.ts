@@ -2,7 +2,7 @@
 import { afterAll, beforeEach, expect, test } from 'vitest';
 import type { Transaction } from '../../../src/client/index.ts';
 import { retryTransaction } from '../../../src/client/public.ts';
-import { QuorateError } from '../../../src/common/base/index.ts';
+import { QuorateError, quorateErrorOf } from '../../../src/common/base/index.ts';
 import { conflict } from '../../../src/common/drafts/index.ts';
 import { Stack } from '../stack.ts';
 
@@ -36,22 +36,48 @@ test.for<[string, () => Promise<unknown>, number]>([
     4,
   ],
   ['a write without a transaction', () => shop.execute('insert into t values (1)').then(fail), 1],
-  ['a failure after the commit', () => shop.transaction(add).then(fail), 1],
-  ['a callback that has committed', () => shop.transaction((tx) => tx.commit().then(fail)), 1],
-  ['a second transaction after a commit', () => shop.transaction(add).then(failing), 1],
-  [
-    'a commit in an inner loop',
-    () => retryTransaction(() => shop.transaction(add)).then(failing),
-    1,
-  ],
-  [
-    'a transaction that is still open',
-    () => Promise.all([audit.transaction(() => stack.sleep(500)), failing()]),
-    1,
-  ],
 ])('the number of runs of %s', async ([, run, expected]) => {
   await expect(stack.run(retryTransaction(counted(run)))).rejects.toBe(CONFLICT);
   expect(runs).toBe(expected);
+});
+
+test.for<[string, () => Promise<unknown>]>([
+  ['a failure after the commit', () => shop.transaction(add).then(fail)],
+  ['a callback that has committed', () => shop.transaction((tx) => tx.commit().then(fail))],
+  ['a second transaction after a commit', () => shop.transaction(add).then(failing)],
+  ['a commit in an inner loop', () => retryTransaction(() => shop.transaction(add)).then(failing)],
+  [
+    'a transaction that is still open',
+    () => Promise.all([audit.transaction(() => stack.sleep(500)), failing()]),
+  ],
+])('%s is neither repeated nor reported as rolled back', async ([, run]) => {
+  const error = await stack.run(retryTransaction(counted(run))).catch((thrown) => thrown);
+  expect(error).toMatchObject({ code: CONFLICT.code, outcome: 'unknown', retryable: false });
+  expect(runs).toBe(1);
+});
+
+test("an ORM's error after a commit is thrown as it is, with the outcome of the whole call", async () => {
+  const wrapped = new Error('query failed', { cause: CONFLICT });
+  const run = () => shop.transaction(add).then(() => Promise.reject(wrapped));
+  await expect(stack.run(retryTransaction(run))).rejects.toBe(wrapped);
+  expect(quorateErrorOf(wrapped)).toMatchObject({ outcome: 'unknown', retryable: false });
+});
+
+test("a copy of an error's properties, as MikroORM throws it, counts as that error and not as its cause", async () => {
+  const unknown = new QuorateError('TIMEOUT', 'late', { outcome: 'unknown', cause: CONFLICT });
+  for (const [error, expected] of [
+    [CONFLICT, 4],
+    [unknown, 1],
+  ] as const) {
+    const copy = new Error();
+    for (const name of Object.getOwnPropertyNames(error))
+      Reflect.set(copy, name, Reflect.get(error, name));
+    runs = 0;
+    const run = counted(() => shop.transaction(() => Promise.reject(copy)));
+    await expect(stack.run(retryTransaction(run))).rejects.toBe(copy);
+    expect(quorateErrorOf(copy)).toBe(error);
+    expect(runs).toBe(expected);
+  }
 });
 
 test('an error that is not transient ends the attempts', async () => {
@@ -87,6 +113,12 @@ const stamped =
     await tx.query(`insert into t values (${time}) returning x`);
     await stack.sleep(waitMs);
   };
+
+test('a transaction after a commit takes the lock before it sees the time, since no retry can follow', async () => {
+  const second = () => audit.transaction(stamped(1_100), { mode: 'concurrent' });
+  await stack.run(retryTransaction(() => shop.transaction(add).then(second)));
+  expect(await stack.run(audit.query('select x from t'))).toHaveLength(1);
+});
 
 test('transactions that all meet the end of a second do not take the lock for contention', async () => {
   const order = () => shop.transaction(stamped(400), { mode: 'concurrent', retries: 3 });

@@ -25,6 +25,8 @@ export interface QuorateErrorOptions {
 }
 
 const BRAND: unique symbol = Symbol.for('quorate.error');
+/** The property with a function that returns the QuorateError for which an error stands. */
+const STANDS_FOR = 'quorateError';
 
 /**
  * The error class for every failure that Quorate reports. Check `code`, which is stable and documented in
@@ -68,6 +70,8 @@ export class QuorateError extends Error {
     this.rawCode = options.rawCode;
     this.offset = options.offset;
     this.statementIndex = options.statementIndex;
+    // MikroORM throws a new error with the named properties of this one, and keeps no reference to it.
+    setQuorateErrorOf(this, this);
   }
 
   /** Also matches errors from other copies of this package in the process. A subclass matches only its instances. */
@@ -78,6 +82,12 @@ export class QuorateError extends Error {
     // biome-ignore lint/complexity/noThisInStatic: as above
     return Object.prototype.isPrototypeOf.call(this.prototype, value);
   }
+}
+
+/** @internal Decides what `quorateErrorOf` finds in a library's error, and in copies of its properties. */
+export function setQuorateErrorOf(error: object, found: QuorateError): void {
+  // A plain reference could be a cycle, which breaks loggers that serialize all properties.
+  Reflect.defineProperty(error, STANDS_FOR, { value: () => found, configurable: true });
 }
 
 /** The properties in which libraries keep an inner error. After `cause`: Sequelize, TypeORM, Objection and Prisma. */
@@ -95,6 +105,8 @@ export function quorateErrorOf(error: unknown): QuorateError | undefined {
   for (const next of found) {
     if (next instanceof QuorateError) return next;
     if (typeof next !== 'object' || next === null) continue;
+    const standsFor: unknown = Reflect.get(next, STANDS_FOR);
+    if (typeof standsFor === 'function') found.add(standsFor());
     for (const key of WRAPPED) found.add(Reflect.get(next, key));
   }
   return undefined;
