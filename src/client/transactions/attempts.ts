@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { QuorateError, quorateErrorOf } from '../../common/base/index.ts';
+import { QuorateError, quorateErrorOf, sharedValue } from '../../common/base/index.ts';
 import { isDraftConflict } from '../../common/drafts/index.ts';
 
 /** The place of a run among several. Another follows if 'first' or 'retry' conflicts, which 'ordinary' cannot rely on. */
@@ -14,13 +14,14 @@ interface BegunTransaction {
   readonly pausedMs?: number;
 }
 
-const current = new AsyncLocalStorage<Attempt | undefined>();
+const current = sharedValue('attempt', () => new AsyncLocalStorage<Attempt | undefined>());
 
 /** One run of a function that begins a transaction. No ORM passes anything on, so it is found by async context. */
 export class Attempt {
   readonly kind: AttemptKind;
   readonly #outer = Attempt.current();
   readonly #transactions: BegunTransaction[] = [];
+  readonly #resets: (() => void)[] = [];
   #isOver = false;
 
   constructor(kind: AttemptKind) {
@@ -59,6 +60,16 @@ export class Attempt {
     };
     beginning.then(replace, () => replace({ rolledBack: true }));
     this.#outer?.add(beginning);
+  }
+
+  /** Registers how to restore an ORM's object that this attempt has changed, in case the function runs again. */
+  beforeRetry(reset: () => void): void {
+    this.#resets.push(reset);
+    this.#outer?.beforeRetry(reset);
+  }
+
+  prepareRetry(): void {
+    for (const reset of this.#resets) reset();
   }
 
   /** False if no transaction was seen, since nothing is known of the function's effects then. */

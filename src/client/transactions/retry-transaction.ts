@@ -34,6 +34,7 @@ export async function retryTransaction<T>(
   checkOptions({ retries });
   let latest: Attempt | undefined;
   const attempt = (kind: AttemptKind): Promise<T> => {
+    latest?.prepareRetry();
     latest = new Attempt(kind);
     return latest.run(run);
   };
