@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { randomBelow, SeededRandom } from '../../../common/base/index.ts';
-import { byteSearch } from './byte-search.ts';
+import { ByteSearch } from './byte-search.ts';
 
 const random = new SeededRandom(1);
 
@@ -29,7 +29,13 @@ test.each([
     const from = randomBelow(random, length - needleLength);
     const needle = Buffer.from(haystack.subarray(from, from + needleLength));
     haystack.copy(haystack, randomBelow(random, length - needleLength), from, from + needleLength);
-    expect(firstPlaces(byteSearch(haystack, needle))).toEqual(
+    // The needles before and after the haystack must not be found.
+    const search = new ByteSearch(
+      Buffer.concat([needle, haystack, needle]),
+      { start: needleLength, length },
+      { start: 0, length: needleLength },
+    );
+    expect(firstPlaces((at) => search.find(at))).toEqual(
       firstPlaces((at) => haystack.indexOf(needle, at)),
     );
   }

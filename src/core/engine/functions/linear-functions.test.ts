@@ -42,10 +42,34 @@ const EXPRESSIONS = VALUES.flatMap((x) =>
   ]),
 );
 
-test('instr, replace and trim give what SQLite gives', async () => {
+const repeated = (character: string, count: number): string =>
+  `printf('%.*c', ${count}, '${character}')`;
+
+/** Lengths on both sides of those at which the search, the copying or the result's buffer changes. */
+const LONGER = [31, 33, 127, 128, 129, 2047, 2048, 2049, 4096, 4097].flatMap((length) =>
+  ['a', 'é'].flatMap((character) => {
+    const run = repeated(character, length);
+    const needles = [
+      `'${character}'`,
+      "'b'",
+      ...[15, 16].map((n) => `${repeated(character, n)} || 'b'`),
+    ];
+    return [run, `${run} || 'b' || ${run} || 'b'`].flatMap((text) =>
+      needles.flatMap((needle) => [
+        `instr(${text}, ${needle})`,
+        ...["''", "'x'", "'xy'"].map((inserted) => `replace(${text}, ${needle}, ${inserted})`),
+      ]),
+    );
+  }),
+);
+
+test.each([
+  ['values of every type', EXPRESSIONS],
+  ['longer strings', LONGER],
+])('instr, replace and trim give what SQLite gives for %s', async (_, expressions) => {
   const { oo1 } = await sqliteAsItIs();
   const original = new oo1.DB(':memory:');
-  for (const each of EXPRESSIONS) {
+  for (const each of expressions) {
     const sql = `select typeof(${each}) || hex(ifnull(${each}, ''))`;
     expect([each, one(k.writer, sql)]).toEqual([each, original.selectValue(sql)]);
   }
