@@ -1,6 +1,6 @@
 // A tour of the built package, for any operating system that has Node: `node scripts/suites/tour.js [--short] [SCENARIO...]`.
 // It uses only what users have, the library and the command line, and needs no other package. Exits with 0 if all
-// scenarios pass.
+// scenarios pass. It also runs in Bun, and with `deno run --allow-all`.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import * as cluster from './tour/cluster.js';
 import * as commands from './tour/commands.js';
-import { Site } from './tour/site.js';
+import { RUNTIME, Site } from './tour/site.js';
 import * as storage from './tour/storage.js';
 
 const SHORT = {
@@ -19,6 +19,7 @@ const SHORT = {
 };
 const ALL = {
   ...SHORT,
+  'long-query': storage.longQuery,
   snapshots: storage.snapshots,
   encryption: storage.encryption,
   'held-checkpoint': storage.heldCheckpoint,
@@ -63,6 +64,6 @@ for (const name of names) {
     console.log(`${name}: FAILED`, error);
   }
 }
-const system = `${process.platform} ${process.arch}, Node ${process.version}`;
+const system = `${process.platform} ${process.arch}, ${RUNTIME} ${process.versions[RUNTIME.toLowerCase()]}`;
 console.log(`tour on ${system}: ${failed === 0 ? 'ok' : `${failed} scenarios FAILED`}`);
 process.exit(failed === 0 ? 0 : 1);

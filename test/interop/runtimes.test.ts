@@ -1,8 +1,10 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../dist/index.js';
+import { IS_FULL_RUN } from '../support/full-run.ts';
 import { FaultyHost, prepareFaults } from '../support/processes/faults.ts';
 import { votersAmong } from '../support/processes/members.ts';
 import { installPackages } from '../support/processes/packages.ts';
@@ -23,6 +25,13 @@ const RUNTIMES = [
   ['Deno', [bin('deno'), 'run', '--allow-all']],
 ] as const;
 
+// Neither runtime may contact its makers.
+Object.assign(process.env, { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' });
+
+const TOUR = fileURLToPath(new URL('../../scripts/suites/tour.js', import.meta.url));
+/** Without names, the tour runs all its scenarios. The other tests here already have a failover. */
+const SCENARIOS = IS_FULL_RUN ? [] : ['restart', 'long-query', 'commands'];
+
 afterAll(async () => {
   await stopAll();
 });
@@ -32,6 +41,14 @@ test('the runtimes can be installed where they are required', () => {
 });
 
 describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => {
+  test.each(RUNTIMES)('the tour passes in %s', async (name, run) => {
+    const { code, stdout, stderr } = await new Program([...run, TOUR, ...SCENARIOS]).finish(
+      280_000,
+    );
+    expect(code, stdout + stderr).toBe(0);
+    expect(stdout).toMatch(new RegExp(`^tour on .*, ${name} .*: ok$`, 'm'));
+  });
+
   test.each(RUNTIMES)('three nodes in %s keep their data when one is killed', async (name, run) => {
     const addresses: string[] = [];
     for (let i = 0; i < 3; i++) addresses.push(`127.0.0.1:${await freePort()}`);

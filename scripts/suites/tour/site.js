@@ -11,6 +11,11 @@ import { fileURLToPath } from 'node:url';
 import { startNode } from '../../../dist/app/quorate.js';
 
 const NODE = process.env.TOUR_NODE ?? process.execPath;
+const DENO_ARGUMENTS = 'deno' in process.versions ? ['run', '--allow-all'] : [];
+/** Which of Bun, Deno and Node runs the tour. The first two also report a version of Node. */
+export const RUNTIME = ['Bun', 'Deno', 'Node'].find(
+  (name) => name.toLowerCase() in process.versions,
+);
 const PROGRAM = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
 /** Limit of every wait. It only ends a scenario that hangs, so it suits an emulator on a busy machine. */
 export const LIMIT_MS = 180_000;
@@ -63,7 +68,7 @@ class Command {
 
   constructor(args, cwd) {
     const stdio = ['ignore', 'pipe', 'pipe'];
-    this.#child = spawn(NODE, [PROGRAM, ...args], { cwd, stdio });
+    this.#child = spawn(NODE, [...DENO_ARGUMENTS, PROGRAM, ...args], { cwd, stdio });
     for (const stream of [this.#child.stdout, this.#child.stderr]) {
       stream.setEncoding('utf8').on('data', (text) => {
         this.output += text;

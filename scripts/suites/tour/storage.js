@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import process from 'node:process';
-import { addNotes, expectNotes, freeAddress, waitFor } from './site.js';
+import { addNotes, expectNotes, freeAddress, RUNTIME, waitFor } from './site.js';
 
 const FREQUENT_SNAPSHOTS = { snapshot: { threshold: 16, trailing: 4 } };
 /** libuv's flag for opening a file without sharing it, as virus scanners do. Other systems have no such locks. */
@@ -25,13 +25,30 @@ export function restart(site) {
   return fillTwice(site, 2, {});
 }
 
+/** A node's first long query starts a reader thread. Their messages race, so the node is started several times. */
+export async function longQuery(site) {
+  const address = await freeAddress();
+  const sql = `WITH RECURSIVE counter (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM counter LIMIT 200000)
+    SELECT sum(n) AS total FROM counter`;
+  for (let start = 0; start < 3; start++) {
+    await site.withNode('data', { address }, async (db) => {
+      assert.equal((await db.first(sql)).total, 20_000_100_000);
+    });
+  }
+}
+
 export async function snapshots(site) {
   await fillTwice(site, 60, FREQUENT_SNAPSHOTS);
   assert.notDeepEqual(snapshotsIn(site.path('data')), []);
 }
 
 export async function encryption(site) {
-  await fillTwice(site, 60, { ...FREQUENT_SNAPSHOTS, encryptionKey: '5e'.repeat(32) });
+  const filled = fillTwice(site, 60, { ...FREQUENT_SNAPSHOTS, encryptionKey: '5e'.repeat(32) });
+  if (RUNTIME !== 'Node') {
+    await assert.rejects(filled, /lacks the cipher/);
+    return `refused, because ${RUNTIME} lacks the cipher`;
+  }
+  await filled;
   for (const name of readdirSync(site.path('data')).filter((each) => /^\d/.test(each))) {
     assert.ok(!readFileSync(site.path('data', name)).includes('CREATE TABLE'), name);
   }
