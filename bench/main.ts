@@ -2,7 +2,7 @@ import process from 'node:process';
 import { rateOf } from './load/figures.ts';
 import { type BenchOptions, benchOptions } from './options.ts';
 import { probed, type Sample } from './probes/probe.ts';
-import { callsTable, concurrentTable, publish } from './publish.ts';
+import { callsTable, concurrentTable, publish, standardTable } from './publish.ts';
 import { type Collected, save } from './save.ts';
 import { contest, type Run } from './table/contest.ts';
 import { CALL_ROWS, CONCURRENT_ROWS, HOSTS_CALL_ROWS, ORM_ROWS } from './table/postgres-rows.ts';
@@ -10,6 +10,7 @@ import type { Outcome } from './table/report.ts';
 import { short } from './table/report.ts';
 import type { Row } from './table/row.ts';
 import { Stage } from './table/stage.ts';
+import { STANDARD_ROWS } from './table/standard-rows.ts';
 
 function told(text: string): void {
   process.stderr.write(`${text}\n`);
@@ -30,7 +31,9 @@ async function measured(row: Row, stage: Stage, options: BenchOptions): Promise<
       told(`  ${row.id} ${name} failed: ${reason}`);
     };
     const plan = { rounds: options.rounds, seconds, disk: stage.directory };
-    results = await contest(contestants, plan, ran, fell);
+    const unverified = await contest(contestants, plan, ran, fell);
+    await row.verify?.(stage);
+    results = unverified;
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
     for (const name of who) failed.set(name, text);
@@ -84,7 +87,12 @@ async function main(): Promise<void> {
     });
     return await Promise.race([work, interrupted, late]).finally(() => clearTimeout(timer));
   };
-  const collected: Collected = { outcomes: [], findings: [], settings: [] };
+  const collected: Collected = {
+    builds: options.given.builds,
+    outcomes: [],
+    findings: [],
+    settings: [],
+  };
   try {
     await everything(stage, options, collected, within);
   } finally {
@@ -98,6 +106,7 @@ async function main(): Promise<void> {
     [CONCURRENT_ROWS, concurrentTable(collected)],
     [ORM_ROWS, concurrentTable(collected, ORM_ROWS)],
     [CALL_ROWS, callsTable(collected)],
+    [STANDARD_ROWS, standardTable(collected)],
   ] as const;
   for (const [rows, table] of summaries) {
     if (rows.some((row) => options.rows.includes(row))) process.stdout.write(`\n${table}\n`);

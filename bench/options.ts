@@ -2,30 +2,33 @@ import process from 'node:process';
 import { parseArgs } from 'node:util';
 import type { Probe, Scale } from './probes/probe.ts';
 import { ALL_PROBES } from './probes/probes.ts';
-import { PUBLICATIONS, type Publication } from './publish.ts';
+import { PUBLICATIONS, type Publication, RATE_ROWS } from './publish.ts';
 import { givenOf, PEERS, peersOf } from './servers/peer-name.ts';
 import { CALL_ROWS, HOSTS_ROWS, ORM_ROWS } from './table/postgres-rows.ts';
 import type { Row } from './table/row.ts';
 import { ALL_ROWS } from './table/rows.ts';
 import type { StageOptions } from './table/stage.ts';
+import { STANDARD_ROWS } from './table/standard-rows.ts';
 
 const IDS = [...ALL_ROWS, ...ALL_PROBES].map(({ id }) => id);
 const CALLS = CALL_ROWS.map(({ id }) => id);
 
 /** Rows that finish within seconds. */
 const QUICK =
-  `call-page insert-1 insert-8 insert-64 insert-64-follower insert-64-protocol select-1 select-8 select-64
+  `call-select insert-1 insert-8 insert-64 insert-64-follower insert-64-protocol select-1 select-8 select-64
   select-local select-linearizable select-lease batch-1000 statements-1000 reading-8 control-plane flat-connections failover
   handover`.split(/\s+/);
 
 /** Names for several rows. */
 const SETS = new Map<string, readonly string[]>([
+  ['standard', STANDARD_ROWS.map(({ id }) => id)],
   ['calls', CALLS],
+  ['rates', RATE_ROWS],
   ['hosts', HOSTS_ROWS.map(({ id }) => id)],
   ['orms', ORM_ROWS.map(({ id }) => id)],
   [
     'concurrent',
-    'transfer-16 transfer-64 transfer-remote wait-16 generated-id-16 hot-16 order-entry-16'
+    'transfer-16 transfer-64 transfer-remote wait-16 generated-id-16 hot-16'
       .split(' ')
       .map((id) => `hosts-${id}`),
   ],
@@ -54,7 +57,8 @@ const USAGE = `usage: npm run bench -- table [options]
 
 Measures a cluster of three nodes as processes on this machine beside its peers, in turn, and prints tables of medians: rates, then
 what is no rate, then how each contestant was set up.
-  --rows ID,ID      only these rows; calls: the single awaited calls; hosts: those with a delay between the hosts
+  --rows ID,ID      only these rows; standard: Northwind and TPC-C; rates: those of the manual's table of throughput;
+                    calls: the single awaited calls; hosts: those with a delay between the hosts
                     and a slow disk; concurrent: those of them that show the mode of that name; orms: an order
                     through four ORMs, on the same hosts; peers: those that compare with all peers. Of:
                     ${inLines(IDS)}
@@ -73,13 +77,13 @@ what is no rate, then how each contestant was set up.
   --limit S         ends the bench, with what it has, when a row takes longer (default 3600)
   --quick           does it all work? 1 round of 0.4 s, too short for figures, of the rows
                     ${inLines(QUICK)}
-  --publish PART    hosts, loopback or silent: measures these rows of the manual beside PostgreSQL and C dqlite, in 9 rounds of 0.4 s,
+  --publish PART    standard, hosts, loopback or silent: measures these rows of the manual beside their peers, in rounds of 0.4 s,
                     and writes the figures into README.md, docs/reference/performance.md and bench/results
   --dir DIRECTORY   where data is put; on a real disk (default bench/data)
   --out DIRECTORY   where table.md, table.json, table.svg and latencies.svg are put (default bench/results/latest)
 
 Peers: PostgreSQL (Debian's postgresql), C dqlite (gcc, libdqlite-dev and libsqlite3-dev of Debian),
-better-sqlite3 and libsql (from npm, unreplicated). Rows that
+better-sqlite3 (on Node 22 or newer) and libsql (from npm, unreplicated). Rows that
 end in -go need golang-go and golang-github-canonical-go-dqlite-dev. What cannot be had or fails is left out, and every row that misses
 it says so and why. Only --publish fails for that reason, and then leaves the manual as it is.
 
@@ -132,7 +136,10 @@ export function benchOptions(): BenchOptions | undefined {
   if (publish && (quick || values.rows !== undefined)) {
     throw new Error('--publish measures its own rows; leave out --quick and --rows');
   }
-  const defaults = DEFAULTS[publish ? 'publish' : quick ? 'quick' : 'full'];
+  const defaults = {
+    ...DEFAULTS[publish ? 'publish' : quick ? 'quick' : 'full'],
+    ...publication?.defaults,
+  };
   const wanted =
     values.rows?.split(',').flatMap((id) => SETS.get(id) ?? [id]) ??
     publication?.ids ??

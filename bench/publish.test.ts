@@ -6,26 +6,38 @@ import {
   headline,
   PUBLICATIONS,
   publish,
+  standardTable,
   withBlock,
 } from './publish.ts';
 import type { Collected } from './save.ts';
 import { CALL_ROWS, CONCURRENT, CONCURRENT_ROWS, PIPELINED } from './table/postgres-rows.ts';
+import { buildsTable } from './table/report.ts';
+import { STANDARD_ROWS } from './table/standard-rows.ts';
 
-/** Returns a run with the rates of leader, follower, PostgreSQL, and pipelined and concurrent transactions in the first rows. */
+const NAMES = [
+  'quorate',
+  'quorate, follower',
+  'PostgreSQL',
+  PIPELINED,
+  CONCURRENT,
+  'better-sqlite3',
+  'old',
+  'old, concurrent',
+];
+
+/** Returns a run with the rates of these contestants in the first rows. */
 function runOf(rates: number[][], absent: string[] = [], rows = CALL_ROWS): Collected {
   const rest = { seconds: 1, p50: 1, p90: 1, p99: 1, p999: 1, max: 1, busy: 0, failures: 0 };
   const use = { cpuSeconds: 1, writtenBytes: 0, deviceWrites: 0, deviceBytes: 0, logBytes: 0 };
   const outcomes = rows.slice(0, rates.length).map((row, i) => ({
     row,
     absent,
-    results: ['quorate', 'quorate, follower', 'PostgreSQL', PIPELINED, CONCURRENT].map(
-      (name, who) => ({
-        name,
-        runs: [{ figures: { operations: rates[i]?.[who] ?? 0, ...rest }, use }],
-      }),
-    ),
+    results: NAMES.map((name, who) => ({
+      name,
+      runs: [{ figures: { operations: rates[i]?.[who] ?? 0, ...rest }, use }],
+    })),
   }));
-  return { outcomes, findings: [], settings: [] };
+  return { builds: [], outcomes, findings: [], settings: [] };
 }
 
 test('the table of calls has mean times, and rates as multiples of the rate of PostgreSQL', () => {
@@ -63,14 +75,39 @@ test('the headline ends with the row in which Quorate is furthest behind, in bot
       .slice(2),
   ).toEqual([
     '| 16 transactions at once | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
-    '| 64 transactions on three instances (our worst row) | 1,000 | 100 (0.10×) | 900 (0.90×) |',
+    '| 64 transactions on three instances (worst row) | 1,000 | 100 (0.10×) | 900 (0.90×) |',
   ]);
 });
 
 test('the headline does not repeat a typical row that is also the worst', () => {
   const table = headline(runOf([[200, 0, 1_000, 700, 1_200]], [], CONCURRENT_ROWS));
   expect(table.trim().split('\n').slice(2)).toEqual([
-    '| 16 transactions at once (our worst row) | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
+    '| 16 transactions at once (worst row) | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
+  ]);
+});
+
+const BESIDE_A_RELEASE: Collected = {
+  ...runOf(
+    [[100, 0, 400, 0, 600, 900, 80, 800]],
+    [],
+    STANDARD_ROWS.filter(({ id }) => id === 'tpcc-12'),
+  ),
+  builds: [{ name: 'old', version: '0.5.0', module: '', directory: '' }],
+};
+
+test('a standard workload has a line for each mode, beside a release and native SQLite', () => {
+  const [head, , ...lines] = standardTable(BESIDE_A_RELEASE).split('\n');
+  expect(head).toContain('| PostgreSQL | Quorate | release 0.5.0 | native SQLite |');
+  expect(lines).toEqual([
+    '| TPC-C mix, 12 clients | 400 | 100 (0.25×) | 80 (0.20×) | 900 | 1 µs, 1 µs |',
+    '| the same with `concurrent` | 400 | 600 (1.5×) | 800 (2.0×) | 900 | 1 µs, 1 µs |',
+  ]);
+});
+
+test('two builds are compared mode by mode, the largest loss first', () => {
+  expect(buildsTable(BESIDE_A_RELEASE.outcomes, 'quorate', 'old').split('\n').slice(2)).toEqual([
+    '| tpcc-12, concurrent | 0.75 | 1 µs | 1 µs |',
+    '| tpcc-12 | 1.25 | 1 µs | 1 µs |',
   ]);
 });
 

@@ -8,6 +8,7 @@ import {
   CALL_ROWS,
   CONCURRENT,
   CONCURRENT_ROWS,
+  concurrently,
   HOSTS_CALL_ROWS,
   HOSTS_ROWS,
   onFollower,
@@ -15,12 +16,14 @@ import {
 } from './table/postgres-rows.ts';
 import { markdown, type Outcome, short, time } from './table/report.ts';
 import type { Row } from './table/row.ts';
+import { STANDARD_ROWS } from './table/standard-rows.ts';
+import { NATIVE } from './table/standard-systems.ts';
 
 const QUORATE = 'quorate';
 const C = 'C dqlite';
 
-const RATE_ROWS =
-  `insert-1 insert-64 select-linearizable select-local transaction-orm transaction-inserts select-1 select-64
+export const RATE_ROWS =
+  `insert-1 insert-64 select-linearizable select-local transaction-mixed transaction-inserts select-1 select-64
   statements-1000`.split(/\s+/);
 
 type Blocks = Record<string, (run: Collected) => string>;
@@ -29,6 +32,12 @@ type Blocks = Record<string, (run: Collected) => string>;
 export interface Publication {
   /** Its rows and probes. */
   readonly ids: readonly string[];
+  /** Options in which its run differs from those of the other parts. */
+  readonly defaults?: {
+    readonly compare: string;
+    readonly rounds: number;
+    readonly warmUp: number;
+  };
   /** Directory of the full output. */
   readonly output: string;
   /** The blocks that it fills in each document, by name. */
@@ -36,6 +45,20 @@ export interface Publication {
 }
 
 export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Publication>([
+  [
+    'standard',
+    {
+      ids: STANDARD_ROWS.map(({ id }) => id),
+      defaults: { compare: `postgresql,${NATIVE}`, rounds: 4, warmUp: 24 },
+      output: 'bench/results/standard',
+      documents: {
+        'README.md': { standard: headline },
+        'docs/reference/performance.md': {
+          standard: (run) => `${standardTable(run)}\n\n${setup(run, 'standard')}`,
+        },
+      },
+    },
+  ],
   [
     'hosts',
     {
@@ -83,7 +106,7 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Pu
 export function publish({ documents }: Publication, run: Collected): void {
   const missing = [...run.outcomes, ...run.findings]
     .flatMap(({ absent }) => absent)
-    .filter((reason) => [QUORATE, POSTGRES, C].some((name) => reason.startsWith(name)));
+    .filter((reason) => [QUORATE, POSTGRES, C, NATIVE].some((name) => reason.startsWith(name)));
   if (missing.length > 0) throw new Error(`the manual was not changed: ${missing[0]}`);
   const texts = Object.entries(documents).map(([file, blocks]) => {
     let text = readFileSync(file, 'utf8');
@@ -177,22 +200,48 @@ export function concurrentTable(run: Collected, rows = CONCURRENT_ROWS): string 
   );
 }
 
+/** Returns the rates of the standard workloads, with a line for each mode, and the 99th percentiles of their latencies. */
+export function standardTable(run: Collected): string {
+  const builds = [QUORATE, ...run.builds.map(({ name }) => name)];
+  const line = (outcome: Outcome, title: string, names: readonly string[]): string[] => [
+    title,
+    ...[POSTGRES, ...names].map((name) => compared(outcome, name, rounded)),
+    rounded(rateIn(outcome, NATIVE)),
+    [POSTGRES, names[0]].map((name) => latencies(outcome, name, ['p99'])).join(', '),
+  ];
+  const lines = outcomesOf(run, STANDARD_ROWS).flatMap((outcome) => {
+    const first = line(outcome, outcome.row.title, builds);
+    if (resultOf(outcome, CONCURRENT) === undefined) return [first];
+    return [first, line(outcome, 'the same with `concurrent`', builds.map(concurrently))];
+  });
+  const others = run.builds.map(({ version }) => `release ${version}`);
+  return markdown(
+    ['per second', POSTGRES, 'Quorate', ...others, 'native SQLite', 'p99 of PostgreSQL, Quorate'],
+    lines,
+  );
+}
+
 /** The README's rows: the id, the contestant in the default mode, and a title. */
 const HEADLINE: readonly (readonly [string, string, string])[] = [
+  ['northwind-24', QUORATE, 'Northwind requests through Drizzle, 24 clients'],
+  ['northwind-24-lease', QUORATE, 'the same with `lease`'],
+  ['northwind-remote', QUORATE, 'Northwind through `connect()`'],
+  ['tpcc-12', QUORATE, 'transactions of the TPC-C mix, 12 clients'],
+  ['tpcc-remote', QUORATE, 'the same through `connect()`'],
   ['hosts-select', onFollower(QUORATE), 'SELECT by key, one after another'],
   ['hosts-select-lease', onFollower(QUORATE), 'the same with `lease`'],
-  ['hosts-orm', onFollower(QUORATE), 'ORM transactions, one after another'],
+  ['hosts-mixed', onFollower(QUORATE), 'transactions of five statements, one after another'],
   ['hosts-insert-64', QUORATE, '64 single INSERTs at once'],
   ['hosts-transfer-16', QUORATE, '16 transactions at once'],
   ['hosts-transfer-remote', QUORATE, 'the same through `connect()`'],
 ];
 
-/** Returns the rates of a few typical rows, and of the row in which Quorate is furthest behind PostgreSQL. */
+/** Returns the rates of a run's typical rows, and of its row in which Quorate is furthest behind PostgreSQL. */
 export function headline({ outcomes }: Collected): string {
   const ratio = (outcome: Outcome): number => rateIn(outcome, QUORATE) / rateIn(outcome, POSTGRES);
   const worst = outcomes.reduce((a, b) => (ratio(b) < ratio(a) ? b : a));
   const line = (outcome: Outcome, name: string, title: string): string[] => [
-    outcome === worst ? `${title} (our worst row)` : title,
+    outcome === worst ? `${title} (worst row)` : title,
     ...[POSTGRES, name, CONCURRENT].map((each) => compared(outcome, each, rounded)),
   ];
   const lines = HEADLINE.flatMap(([id, name, title]) =>
@@ -237,17 +286,21 @@ function measuredOn(part: string): string {
   return `Measured on ${machineName()} ([full output](../../bench/results/${part}/table.md))`;
 }
 
-/** Returns the median and the 99th percentile of a contestant's latencies. */
-function latencies(outcome: Outcome, name: string): string {
+/** Returns percentiles of a contestant's latencies. */
+function latencies(
+  outcome: Outcome,
+  name: string,
+  percentiles: readonly ('p50' | 'p99')[],
+): string {
   const result = resultOf(outcome, name);
   if (result === undefined) return '';
-  const percentiles = ['p50', 'p99'] as const;
   return percentiles.map((at) => time(medianOf(result, ({ figures }) => figures[at]))).join(', ');
 }
 
-function setup({ settings }: Collected, part: string): string {
-  // The manual names no commits. The full output has Quorate's.
+function setup({ builds, settings }: Collected, part: string): string {
+  // The manual names no commits. The full output has those of Quorate's builds.
   const lines = settings.flatMap(({ name, version, delays }) => {
+    if (builds.some((build) => name.startsWith(build.name))) return [];
     const facts = [name.startsWith(QUORATE) ? undefined : version, delays].filter(Boolean);
     return facts.length === 0 ? [] : [`* ${name}: ${facts.join('; ')}`];
   });
@@ -263,7 +316,7 @@ function ratesTable(run: Collected): string {
       return [
         `${outcome.row.title} (\`${outcome.row.id}\`)`,
         rounded(rate),
-        latencies(outcome, QUORATE),
+        latencies(outcome, QUORATE, ['p50', 'p99']),
         ...peers.map((name) => times(rate / rateIn(outcome, name))),
       ];
     });

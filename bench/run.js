@@ -14,7 +14,11 @@ const BENCHMARKS = {
   ],
   publish: [
     'the published figures, which it writes into the README and the manual',
-    ...['hosts', 'loopback', 'silent'].map((part) => `${TABLE} --publish ${part}`),
+    ...['standard', 'hosts', 'loopback', 'silent'].map((part) => `${TABLE} --publish ${part}`),
+  ],
+  regressions: [
+    'the published rates of our own workloads, beside the build that --with names',
+    `${TABLE} --rows hosts,calls,rates --compare none --rounds 6 --seconds 0.2 --warm-up 10`,
   ],
   footprint: ['bytes and CPU time for each transaction', 'build/bench/footprint/main.js'],
   overhead: ['CPU time beside native SQLite', 'build/bench/overhead/main.js'],

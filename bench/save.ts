@@ -3,12 +3,15 @@ import { arch, cpus, release } from 'node:os';
 import process from 'node:process';
 
 import { type Finding, findingsTable, type Scale } from './probes/probe.ts';
+import { type Build, OWN_BUILD } from './servers/build.ts';
 import { type LatencyLine, latencyChart } from './table/latency-chart.ts';
-import { chartOf, type Outcome, settingsTable, tableOf } from './table/report.ts';
+import { buildsTable, chartOf, type Outcome, settingsTable, tableOf } from './table/report.ts';
 import type { Settings } from './table/settings.ts';
 
 /** All results of the run so far. */
 export interface Collected {
+  /** The other builds of Quorate that take part. */
+  readonly builds: readonly Build[];
   readonly outcomes: Outcome[];
   readonly findings: Finding[];
   readonly settings: Settings[];
@@ -28,14 +31,16 @@ const QUICK =
  * Writes the results, and returns them as Markdown. Called after every row, so that an interrupted run keeps its
  * results.
  */
-export function save(options: SaveOptions, { outcomes, findings, settings }: Collected): string {
+export function save(options: SaveOptions, collected: Collected): string {
+  const { builds, outcomes, findings, settings } = collected;
   const { output, quick, rounds, scale } = options;
   const machine = machineName();
   const command = `npm run bench -- ${process.argv.slice(2).join(' ')}`.trim();
+  const comparisons = builds.map(({ name }) => buildsTable(outcomes, OWN_BUILD.name, name));
   const tables = [
     `${machine}\n${command}\n${rounds} rounds of ${scale.seconds} s`,
     ...(quick ? [QUICK] : []),
-    ...(outcomes.length > 0 ? [tableOf(outcomes)] : []),
+    ...(outcomes.length > 0 ? [tableOf(outcomes), ...comparisons] : []),
     ...(findings.length > 0 ? [findingsTable(findings)] : []),
     ...(settings.length > 0 ? [settingsTable(settings)] : []),
   ];

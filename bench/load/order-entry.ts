@@ -17,8 +17,7 @@ export interface Transactions {
 
 export interface SqlConnection {
   readonly query: Query;
-  /** Deliveries choose the same rows, so they must not overlap unless transactions are serializable. */
-  transaction(run: (query: Query) => Promise<void>, isDelivery?: boolean): Promise<void>;
+  transaction(run: (query: Query) => Promise<void>): Promise<void>;
 }
 
 const REGIONS = 10;
@@ -101,15 +100,6 @@ export function* orderEntryTables(customers: number): Generator<string> {
   });
 }
 
-/** Returns a query that counts the transactions, and compares the regions' totals with their orders and payments. */
-export function orderEntryAudit(customers: number): string {
-  return `select purchases + payments + shipped / ${DELIVERED_AT_ONCE} as committed,
-    abs(orders - purchases) + abs(revenue - cents) as broken
-    from (select count(*) - ${customers} as purchases, count(*) filter (where state = 'shipped') as shipped from purchase) a,
-      (select count(*) as payments, coalesce(sum(cents), 0) as cents from payment where paid >= ${START_MS}) b,
-      (select sum(orders) as orders, sum(revenue) as revenue from region) c`;
-}
-
 interface Inputs {
   readonly random: Random;
   readonly number: number;
@@ -177,9 +167,6 @@ export async function runTransactions(
     }
     const percent = randomBelow(random, 100);
     const run = percent < 49 ? placeOrder : percent < 96 ? pay : deliver;
-    await connection.transaction(
-      (query) => run(query, { random, number, customers, now }),
-      run === deliver,
-    );
+    await connection.transaction((query) => run(query, { random, number, customers, now }));
   }
 }

@@ -1,11 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  orderEntryAudit,
-  orderEntryTables,
-  runTransactions,
-  type SqlConnection,
-} from './order-entry.ts';
-import { CLIENTS_MAX, type Query, transfer } from './transfers.ts';
+import type { SqlConnection } from './order-entry.ts';
+import { type Query, transfer } from './transfers.ts';
 
 // Transactions that many clients run at once, on Quorate and PostgreSQL alike, and what must be true afterwards.
 
@@ -23,9 +18,6 @@ interface OverlappingWork {
 const WAIT_MS = 5;
 const ARTICLES = 10_000;
 const LINES = 2;
-const CUSTOMERS = 3_000;
-/** How many transactions of order entry each client has begun. A client always runs in the same process. */
-const entered = new Map<number, number>();
 
 /** Returns the tables that these works need beside those of `bankSchema`. `key` declares a generated key. */
 export function overlappingSchema(key: string): string[] {
@@ -39,7 +31,6 @@ export function overlappingSchema(key: string): string[] {
       created text default current_timestamp)`,
     `create table sale_line(sale integer not null references sale(id), line integer not null,
       customer integer not null, price integer not null, primary key (sale, line))`,
-    ...orderEntryTables(CUSTOMERS),
   ];
 }
 
@@ -73,18 +64,6 @@ async function count(query: Query, forUpdate: string): Promise<void> {
   await query('UPDATE counter SET n = ? WHERE id = ?', [n + 1, 1]);
 }
 
-function enterOrder(connection: SqlConnection, client: number): Promise<void> {
-  const before = entered.get(client) ?? 0;
-  entered.set(client, before + 1);
-  const first = 1 + client + CLIENTS_MAX * before;
-  return runTransactions(connection, {
-    work: 'order entry',
-    customers: CUSTOMERS,
-    first,
-    count: 1,
-  });
-}
-
 const BANK_AUDIT = `select count(*) as committed,
   abs(coalesce(sum(delta), 0) - (select sum(balance) from account)) +
   abs(coalesce(sum(delta), 0) - (select sum(balance) from teller)) as broken from history`;
@@ -108,7 +87,6 @@ export const OVERLAPPING = {
     run: (connection) => connection.transaction((query) => count(query, connection.forUpdate)),
     audit: 'select n as committed, 0 as broken from counter',
   },
-  'order-entry': { run: enterOrder, audit: orderEntryAudit(CUSTOMERS) },
 } as const satisfies Record<string, OverlappingWork>;
 
 export function isOverlapping(work: string): work is keyof typeof OVERLAPPING {

@@ -2,7 +2,7 @@
 export type Query = (sql: string, values?: readonly (number | string)[]) => Promise<unknown>;
 
 /** The most clients that a load of transfers can have. Each has its own teller and accounts. */
-export const CLIENTS_MAX = 64;
+const CLIENTS_MAX = 64;
 const ACCOUNTS_EACH = 1_500;
 const FILLER = 'x'.repeat(84);
 

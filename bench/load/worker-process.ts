@@ -2,8 +2,9 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import type { Figures } from './figures.ts';
-import type { Answer, Load, Order, Usage } from './order.ts';
+import { type Figures, together } from './figures.ts';
+import type { Access, Answer, Evidence, Load, Order, Usage } from './order.ts';
+import type { StandardWork } from './standard/workloads.ts';
 
 export interface ProcessOptions {
   /** Further environment variables. */
@@ -73,6 +74,18 @@ export class WorkerProcess {
     return answer.figures;
   }
 
+  async query(sql: string): Promise<readonly object[]> {
+    const answer = await this.ask({ order: 'query', sql });
+    if (answer.answer !== 'rows') throw new Error('a query answers with rows');
+    return answer.rows;
+  }
+
+  async evidence(work: StandardWork, access: Access): Promise<Evidence> {
+    const answer = await this.ask({ order: 'evidence', work, access });
+    if (answer.answer !== 'evidence') throw new Error('no evidence');
+    return answer;
+  }
+
   async usage(): Promise<Usage> {
     const answer = await this.ask({ order: 'usage' });
     if (answer.answer !== 'usage') throw new Error('no usage');
@@ -96,4 +109,20 @@ export class WorkerProcess {
     this.#child.kill('SIGKILL');
     await ended;
   }
+}
+
+/** Like `Promise.all`, but fails only when all have ended, so that no late answer is taken for that of the next order. */
+export async function allEnded<T>(orders: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(orders);
+  return await Promise.all(orders);
+}
+
+/** Runs a load in several processes at once, with the clients spread evenly over them. A single client is in the first. */
+export async function loadOnAll(workers: readonly WorkerProcess[], load: Load): Promise<Figures> {
+  const used = workers.slice(0, load.clients);
+  const first = (index: number): number => Math.ceil((index * load.clients) / used.length);
+  const parts = used.map((worker, i) =>
+    worker.load({ ...load, firstClient: first(i), clients: first(i + 1) - first(i) }),
+  );
+  return together(await allEnded(parts));
 }

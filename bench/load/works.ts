@@ -3,7 +3,6 @@ import { isOverlapping, OVERLAPPING, type OverlappingConnection } from './overla
 
 /** Tables of every load, on every server. */
 export const TABLES = [
-  'create table if not exists visit(id integer primary key, owner integer not null, body text not null)',
   'create table if not exists item(id integer primary key, owner integer not null, body text not null)',
   'create table if not exists scattered(id integer primary key, owner integer not null, body text not null)',
   'create index if not exists scattered_owner on scattered(owner)',
@@ -20,19 +19,6 @@ export const INSERT = 'INSERT INTO item(owner, body) VALUES (?, ?)';
 export const INSERT_SCATTERED = 'INSERT INTO scattered(id, owner, body) VALUES (?, ?, ?)';
 export const UPDATE = 'UPDATE item SET owner = owner + 1 WHERE id = ?';
 export const SELECT = 'SELECT owner, body FROM item WHERE id = ?';
-export const INSERT_VISIT = 'INSERT INTO visit(owner, body) VALUES (?, ?)';
-
-/** Returns the work of a request for a web page: five reads by key, and in one request of ten a write to another table. */
-export function pageOf(
-  read: () => Promise<unknown>,
-  write: () => Promise<unknown>,
-): () => Promise<void> {
-  let pages = 0;
-  return async () => {
-    for (let i = 0; i < 5; i++) await read();
-    if (++pages % 10 === 0) await write();
-  };
-}
 
 /** Queries over the whole of `big`, by the name of their work. */
 export const SCANS = {
@@ -76,14 +62,11 @@ export const LARGE = {
 export const FILL = `with recursive n(i) as (select 1 union all select i + 1 from n where i < ${ROWS})
   insert or ignore into item(id, owner, body) select i, i, '${BODY}' from n`;
 
-/**
- * Statements of one transaction, by the name of its work: many of the same kind, and those with which an ORM changes an
- * object.
- */
+/** Statements of one transaction, by the name of its work. */
 export const TRANSACTIONS = {
   'transaction-inserts': Array.from({ length: 100 }, () => INSERT),
   'transaction-selects': Array.from({ length: 100 }, () => SELECT),
-  'transaction-orm': [SELECT, INSERT, SELECT, UPDATE, SELECT],
+  'transaction-mixed': [SELECT, INSERT, SELECT, UPDATE, SELECT],
 } as const;
 
 /** Work that a load repeats. */
@@ -92,7 +75,6 @@ export type WorkName =
   | 'insert-scattered'
   | 'update'
   | 'select'
-  | 'page'
   | 'select-local'
   | 'batch-1000'
   | keyof typeof OVERLAPPING
@@ -105,7 +87,7 @@ export type WorkName =
 /** Loads for peers with a protocol of their own. `select` is linearizable, `select-local` is their cheapest read. */
 export type PeerWork = 'insert' | 'select' | 'select-local' | 'batch-1000';
 
-const CONCURRENT = { mode: 'concurrent', retries: 4 } as const;
+export const CONCURRENT_MODE = { mode: 'concurrent', retries: 4 } as const;
 
 export function connectionTo(database: Database, isConcurrent = false): OverlappingConnection {
   return {
@@ -114,7 +96,7 @@ export function connectionTo(database: Database, isConcurrent = false): Overlapp
     transaction: (run) =>
       database.transaction(
         (tx) => run((sql, values) => tx.execute(sql, values)),
-        isConcurrent ? CONCURRENT : undefined,
+        isConcurrent ? CONCURRENT_MODE : undefined,
       ),
   };
 }
@@ -149,11 +131,6 @@ export function workOn(
       return async () => {
         await database.query(SELECT, [key()]);
       };
-    case 'page':
-      return pageOf(
-        () => database.query(SELECT, [key()]),
-        () => database.execute(INSERT_VISIT, [++sequence, BODY]),
-      );
     case 'select-local':
       return async () => {
         database.local?.all(SELECT, [key()]);
@@ -166,7 +143,7 @@ export function workOn(
       };
     case 'transaction-inserts':
     case 'transaction-selects':
-    case 'transaction-orm':
+    case 'transaction-mixed':
       return async () => {
         await database.transaction(async (transaction) => {
           for (const sql of TRANSACTIONS[work]) {

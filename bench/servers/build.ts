@@ -9,6 +9,8 @@ export interface Build {
   /** Module that its nodes import. */
   readonly module: string;
   readonly directory: string;
+  /** The version in another build's package.json. */
+  readonly version?: string;
   /** Set if the directory is not a checkout. */
   readonly commit?: string;
 }
@@ -20,11 +22,16 @@ export const OWN_BUILD: Build = { name: 'quorate', module: 'quorate', directory:
 export function buildIn(directory: string): Build {
   const root = resolve(directory);
   try {
-    const { name, exports } = JSON.parse(readFileSync(`${root}/package.json`, 'utf8'));
+    const { name, version, exports } = JSON.parse(readFileSync(`${root}/package.json`, 'utf8'));
     const entry = resolve(root, String((exports['.'].import ?? exports['.']).default));
     readFileSync(entry);
     if (name !== 'quorate') throw new Error(`it is the package ${name}`);
-    return { name: `quorate in ${directory}`, module: pathToFileURL(entry).href, directory: root };
+    return {
+      name: `quorate in ${directory}`,
+      module: pathToFileURL(entry).href,
+      directory: root,
+      version,
+    };
   } catch (error) {
     throw new Error(`no build of Quorate in ${directory}; run "npm run build" there: ${error}`);
   }

@@ -4,6 +4,14 @@ import process from 'node:process';
 import { answerOrders, ownUsage } from '../load/answering.ts';
 import { tightLoop } from '../load/closed-loop.ts';
 import type { Answer, Load, Order } from '../load/order.ts';
+import { StandardApplication } from '../load/standard/application.ts';
+import {
+  type Driver,
+  type ResultRow,
+  type RowQuery,
+  transactionOn,
+} from '../load/standard/driver.ts';
+import { isStandardWork } from '../load/standard/workloads.ts';
 import {
   anyLarge,
   BODY,
@@ -24,9 +32,11 @@ import {
  * only for the bench.
  */
 interface Statement {
+  /** Whether it returns rows. */
+  readonly reader: boolean;
   run(...parameters: readonly unknown[]): unknown;
   get(...parameters: readonly unknown[]): unknown;
-  all(...parameters: readonly unknown[]): unknown;
+  all(...parameters: readonly unknown[]): ResultRow[];
 }
 interface Native {
   prepare(sql: string): Statement;
@@ -51,18 +61,23 @@ function main(text: string): void {
     JSON.parse(readFileSync(`${installed}/node_modules/${name}/package.json`, 'utf8')).version,
   );
   const sqlite = String(Object.values(Object(native.prepare('select sqlite_version()').get()))[0]);
-  answerOrders((order: Order): Answer => {
+  const standard = new StandardApplication(() => driverOf(require, native));
+  answerOrders((order: Order): Answer | Promise<Answer> => {
     switch (order.order) {
       case 'load':
+        if (isStandardWork(order.work)) return standard.load(order.work, order);
         return { answer: 'figures', figures: tightLoop(order, operationOn(native, order.work)) };
       case 'run':
         for (const sql of order.sql) native.exec(sql);
         return { answer: 'done' };
       case 'usage':
         return ownUsage();
-      case 'transactions':
       case 'query':
-        throw new Error('overlapping transactions and order entry are measured only on clusters');
+        return { answer: 'rows', rows: native.prepare(order.sql).all() };
+      case 'evidence':
+        return standard.evidence(order.work, order.access);
+      case 'transactions':
+        throw new Error('the footprint is measured only on clusters');
       case 'hold':
         throw new Error('only a node of Quorate can be told to hold the write lock');
       case 'leads':
@@ -71,6 +86,25 @@ function main(text: string): void {
         return { answer: 'version', version: `${version}, SQLite ${sqlite}` };
     }
   });
+}
+
+/** There is one connection, so the driver serves only one client. */
+function driverOf(require: NodeJS.Require, native: Native): Driver {
+  const prepared = new Map<string, Statement>();
+  const query: RowQuery = async (sql, values) => {
+    const statement = prepared.get(sql) ?? native.prepare(sql);
+    prepared.set(sql, statement);
+    if (statement.reader) return statement.all(values);
+    statement.run(values);
+    return [];
+  };
+  return {
+    dialect: 'sqlite',
+    require,
+    drizzle: { module: 'drizzle-orm/better-sqlite3', options: { client: native } },
+    query,
+    transaction: (_, run) => transactionOn(query, 'begin', run),
+  };
 }
 
 function operationOn(native: Native, work: Load['work']): () => void {
@@ -97,8 +131,6 @@ function operationOn(native: Native, work: Load['work']): () => void {
       const select = native.prepare(SELECT);
       return () => select.get(key());
     }
-    case 'page':
-      throw new Error('only replicated servers are measured with web pages');
     case 'batch-1000': {
       const insert = native.prepare(INSERT);
       return () => {
@@ -109,7 +141,7 @@ function operationOn(native: Native, work: Load['work']): () => void {
     }
     case 'transaction-inserts':
     case 'transaction-selects':
-    case 'transaction-orm': {
+    case 'transaction-mixed': {
       const statements = TRANSACTIONS[work].map((sql) => ({ sql, prepared: native.prepare(sql) }));
       return () => {
         native.exec('begin immediate');

@@ -5,7 +5,7 @@ import type { Database } from 'quorate';
 import { ORM_WORKS, type OrmWork } from '../load/orms.ts';
 import { anyArticle } from '../load/overlapping.ts';
 import { entryOf } from './build.ts';
-import { install } from './peer-packages.ts';
+import { DRIZZLE, install } from './peer-packages.ts';
 
 // An order as each ORM writes it: read an article, insert the order, insert two lines with its id, and update the order.
 
@@ -182,12 +182,7 @@ const OPENERS = {
 
 /** Installs the ORMs beside PostgreSQL's client, where they look for it, and returns the directory. */
 export function installOrms(): Promise<string> {
-  return install('typeorm', '1.1.4', [
-    'sequelize@6.37.8',
-    'knex@3.3.0',
-    'drizzle-orm@0.45.4',
-    'pg@8.23.1',
-  ]);
+  return install('typeorm', '1.1.4', ['sequelize@6.37.8', 'knex@3.3.0', DRIZZLE, 'pg@8.23.1']);
 }
 
 const opened = new Map<string, Order>();

@@ -8,8 +8,10 @@ import { WorkerProcess } from '../load/worker-process.ts';
 const run = promisify(execFile);
 
 /** Unreplicated engines from npm. */
-const PACKAGES = { 'better-sqlite3': '12.11.1', libsql: '0.5.29' } as const;
+const PACKAGES = { 'better-sqlite3': '13.2.0', libsql: '0.5.29' } as const;
 export type PackageName = keyof typeof PACKAGES;
+/** Installed beside each driver, where it looks for that driver. */
+export const DRIZZLE = 'drizzle-orm@0.45.4';
 const INSTALL_MS = 600_000;
 
 /**
@@ -17,7 +19,7 @@ const INSTALL_MS = 600_000;
  * cannot be installed.
  */
 export async function startPackage(name: PackageName, directory: string): Promise<WorkerProcess> {
-  const installed = await install(name, PACKAGES[name]);
+  const installed = await install(name, PACKAGES[name], [DRIZZLE]);
   const argument = JSON.stringify({ name, installed, file: join(directory, `${name}.db`) });
   return WorkerProcess.start('../servers/native-node.js', argument);
 }
@@ -29,7 +31,8 @@ export async function install(
   companions: readonly string[] = [],
 ): Promise<string> {
   const directory = join(tmpdir(), `quorate-bench-${name}-${version}`);
-  if (existsSync(join(directory, 'node_modules', name))) return directory;
+  const names = [name, ...companions.map((companion) => companion.split('@')[0])];
+  if (names.every((each) => existsSync(join(directory, 'node_modules', each)))) return directory;
   mkdirSync(directory, { recursive: true });
   writeFileSync(join(directory, 'package.json'), '{"private":true}');
   await run('npm', ['install', '--no-audit', '--no-fund', `${name}@${version}`, ...companions], {

@@ -6,16 +6,30 @@ import type { Answer, Load } from '../load/order.ts';
 import { runTransactions, type SqlConnection } from '../load/order-entry.ts';
 import { isOrmWork } from '../load/orms.ts';
 import { postgresWork } from '../load/postgres-works.ts';
+import { StandardApplication } from '../load/standard/application.ts';
+import {
+  type Driver,
+  type ResultRow,
+  type RowQuery,
+  transactionOn,
+} from '../load/standard/driver.ts';
+import { isStandardWork } from '../load/standard/workloads.ts';
 import type { Query } from '../load/transfers.ts';
 import { ormWork } from './orm-clients.ts';
 
 /** The parts of the package `pg` that are used here. It is not a dependency, and is installed only for the bench. */
 interface Client {
   connect(): Promise<void>;
-  query(
-    statement: Prepared & { values?: readonly unknown[] },
-  ): Promise<{ rows: Record<string, unknown>[] }>;
+  query(statement: Prepared & { values?: readonly unknown[] }): Promise<{ rows: ResultRow[] }>;
 }
+
+interface Pool extends Pick<Client, 'query'> {
+  connect(): Promise<Client & { release(): void }>;
+}
+
+/** Enough for all clients of one instance. Connections stay open while the other contestants run. */
+const POOL_OPTIONS = { max: 10, idleTimeoutMillis: 0 };
+const BEGIN = { read: 'begin isolation level repeatable read read only', write: 'begin' } as const;
 
 interface Prepared {
   readonly name?: string;
@@ -50,10 +64,29 @@ function connectionTo(client: Client): SqlConnection {
   return { query, transaction };
 }
 
+function driverOf(require: NodeJS.Require, pool: Pool): Driver {
+  const rowsFrom =
+    (client: Client | Pool): RowQuery =>
+    async (sql, values) =>
+      (await client.query({ ...prepare(sql), values })).rows;
+  return {
+    dialect: 'postgres',
+    require,
+    drizzle: { module: 'drizzle-orm/node-postgres', options: { client: pool } },
+    query: rowsFrom(pool),
+    transaction: async (kind, run) => {
+      const client = await pool.connect();
+      await transactionOn(rowsFrom(client), BEGIN[kind], run).finally(() => client.release());
+    },
+  };
+}
+
 /** An application of PostgreSQL in its own process. `installed` has the package; the server is named by PG* variables. */
 function main(installed: string): void {
   const require = createRequire(`${installed}/package.json`);
-  const pg: { Client: new () => Client } = require('pg');
+  const pg: { Client: new () => Client; Pool: new (options: object) => Pool } = require('pg');
+  const driver = driverOf(require, new pg.Pool(POOL_OPTIONS));
+  const standard = new StandardApplication(() => driver);
   const clients: Client[] = [];
   const connection = async (index: number): Promise<Client> => {
     const known = clients[index];
@@ -64,6 +97,7 @@ function main(installed: string): void {
     return client;
   };
   const load = async (order: Load): Promise<Answer> => {
+    if (isStandardWork(order.work)) return await standard.load(order.work, order);
     if (isOrmWork(order.work)) {
       const figures = await closedLoop(order, await ormWork(order.work, 'postgres'));
       return { answer: 'figures', figures };
@@ -94,6 +128,8 @@ function main(installed: string): void {
         const { rows } = await (await connection(0)).query({ text: order.sql });
         return { answer: 'rows', rows };
       }
+      case 'evidence':
+        return await standard.evidence(order.work, order.access);
       case 'usage':
         return ownUsage();
       case 'hold':

@@ -9,7 +9,7 @@ import { POSTGRES_SCHEMA } from '../load/postgres-works.ts';
 import { WorkerProcess } from '../load/worker-process.ts';
 import { type Conditions, NODES } from './cluster.ts';
 import { Hosts } from './hosts.ts';
-import { install } from './peer-packages.ts';
+import { DRIZZLE, install } from './peer-packages.ts';
 import { portOf } from './ports.ts';
 import { ServerProcess } from './server-process.ts';
 
@@ -23,17 +23,25 @@ const START_MS = 60_000;
 const IS_ROOT = process.getuid?.() === 0;
 const USER = IS_ROOT ? ['--reuid=nobody', '--regid=nogroup', '--clear-groups'] : [];
 
+export interface PostgresOptions {
+  /** Settings that differ from the defaults, as `NAME=VALUE`. */
+  readonly settings?: readonly string[];
+  /** Number of the application's processes; 1 by default. */
+  readonly instances?: number;
+}
+
 /**
- * A primary and two standbys on loopback, with default settings. A commit waits until one standby has synced it, so it
+ * A primary and two standbys on loopback. A commit waits until one standby has synced it, so it
  * is on two of three disks, as in a cluster of Quorate.
  */
 export class PostgresCluster {
   readonly hosts: Hosts;
+  /** The processes of the application. */
+  readonly instances: WorkerProcess[] = [];
   readonly #directory: string;
   readonly #servers: ServerProcess[] = [];
   /** Tells PostgreSQL's programs how to reach the primary. */
   #env: Readonly<Record<string, string>> = {};
-  #client: WorkerProcess | undefined;
 
   private constructor(directory: string, hosts: Hosts) {
     this.#directory = resolve(directory);
@@ -46,9 +54,9 @@ export class PostgresCluster {
   }
 
   /** Starts the servers and the client, and fills the tables. Call `stop` also if this throws. */
-  async start(): Promise<void> {
+  async start({ settings = [], instances = 1 }: PostgresOptions = {}): Promise<void> {
     const programs = programDirectory();
-    const installed = await install('pg', CLIENT_VERSION);
+    const installed = await install('pg', CLIENT_VERSION, [DRIZZLE]);
     const { nodes, processOptions } = this.hosts;
     const ports = nodes.map(({ bind }) => portOf(bind));
     const password = randomUUID();
@@ -80,7 +88,8 @@ export class PostgresCluster {
         );
       else
         await this.#tool('pg_basebackup', '-D', data, '--write-recovery-conf', '--checkpoint=fast');
-      const args = ['-D', data, ...settingsOf(i, port).flatMap((setting) => ['-c', setting])];
+      const all = [...settingsOf(i, port), ...settings];
+      const args = ['-D', data, ...all.flatMap((setting) => ['-c', setting])];
       // After SIGQUIT the server ends its own processes and frees its shared memory.
       this.#servers.push(
         new ServerProcess(POSTGRES, join(programs, 'postgres'), args, {
@@ -94,12 +103,12 @@ export class PostgresCluster {
     const standbys =
       "select count(*) from pg_stat_replication where sync_state = 'quorum' and state = 'streaming'";
     await this.#until(async () => (await this.query(0, standbys)) === String(NODES - 1));
-    this.#client = await WorkerProcess.startWith(
-      { ...processOptions, env },
-      '../servers/postgres-client.js',
-      installed,
-    );
-    await this.#client.ask({ order: 'run', sql: POSTGRES_SCHEMA });
+    const program = '../servers/postgres-client.js';
+    while (this.instances.length < instances)
+      this.instances.push(
+        await WorkerProcess.startWith({ ...processOptions, env }, program, installed),
+      );
+    await this.client.ask({ order: 'run', sql: POSTGRES_SCHEMA });
   }
 
   /** Runs a statement on a server, of which 0 is the primary. Resolves to its result as text. */
@@ -136,17 +145,20 @@ export class PostgresCluster {
   }
 
   get client(): WorkerProcess {
-    if (this.#client === undefined) throw new Error('PostgreSQL has not been started');
-    return this.#client;
+    if (this.instances.length === 0) throw new Error('PostgreSQL has not been started');
+    return this.instances[0];
   }
 
-  /** Returns the processes of all servers, and the client, whose work Quorate does in the process of a node. */
+  /** Returns the processes of all servers, and of the application, whose work Quorate does in the process of a node. */
   pids(): number[] {
-    return [this.client.pid, ...this.#servers.flatMap(({ pid }) => [pid, ...lastingChildren(pid)])];
+    return [
+      ...this.instances.map(({ pid }) => pid),
+      ...this.#servers.flatMap(({ pid }) => [pid, ...lastingChildren(pid)]),
+    ];
   }
 
   async stop(): Promise<void> {
-    await this.#client?.kill();
+    await Promise.all(this.instances.map((instance) => instance.kill()));
     await Promise.all(this.#servers.map((server) => server.kill()));
     await this.hosts.close();
   }

@@ -1,9 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NodeOptions } from 'quorate';
-import { type Figures, together } from '../load/figures.ts';
+import type { Figures } from '../load/figures.ts';
 import type { Load } from '../load/order.ts';
-import { WorkerProcess } from '../load/worker-process.ts';
+import { loadOnAll, WorkerProcess } from '../load/worker-process.ts';
 import { type Connected, FILL, TABLES, withClient, withExecute } from '../load/works.ts';
 import { type Build, OWN_BUILD } from './build.ts';
 import { type BenchCluster, type ClusterOptions, type Execute, NODES } from './cluster.ts';
@@ -63,20 +63,18 @@ export class QuorateCluster implements BenchCluster {
     for (const clients of [64, 1]) {
       await leader.load({ work: 'insert', clients, seconds });
     }
-    await leader.load({ work: 'transaction-orm', clients: 1, seconds: seconds / 4 });
+    await leader.load({ work: 'transaction-mixed', clients: 1, seconds: seconds / 4 });
     // A follower runs other code for its own application than for replication.
     for (const node of [await this.follower(), leader]) {
-      await node.load({ work: 'page', clients: 1, seconds: seconds / 4 });
+      for (const work of ['insert', 'select'] as const)
+        await node.load({ work, clients: 1, seconds: seconds / 8 });
     }
   }
 
   /** Runs a load on all three instances at once, with the clients spread evenly over them. */
   async loadEverywhere(load: Load): Promise<Figures> {
-    const first = (node: number): number => Math.ceil((node * load.clients) / NODES);
-    const parts = Array.from({ length: NODES }, (_, i) =>
-      this.at(i).load({ ...load, firstClient: first(i), clients: first(i + 1) - first(i) }),
-    );
-    return together(await Promise.all(parts));
+    const nodes = Array.from({ length: NODES }, (_, i) => this.at(i));
+    return await loadOnAll(nodes, load);
   }
 
   get name(): string {

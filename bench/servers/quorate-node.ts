@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module';
 import process from 'node:process';
 import type { Database, NodeOptions } from 'quorate';
 import { answerOrders, ownUsage } from '../load/answering.ts';
@@ -5,7 +6,10 @@ import { closedLoop, openLoop, tightLoop } from '../load/closed-loop.ts';
 import type { Answer, Load } from '../load/order.ts';
 import { runTransactions, type SqlConnection } from '../load/order-entry.ts';
 import { isOrmWork } from '../load/orms.ts';
-import { connectionTo, SELECT, workOn } from '../load/works.ts';
+import { StandardApplication } from '../load/standard/application.ts';
+import type { Driver, ResultRow } from '../load/standard/driver.ts';
+import { isStandardWork } from '../load/standard/workloads.ts';
+import { CONCURRENT_MODE, connectionTo, SELECT, workOn } from '../load/works.ts';
 import { ormWork } from './orm-clients.ts';
 
 const HOLDING_TRANSACTIONS = 4;
@@ -15,6 +19,24 @@ async function holdWriteLock(database: Database): Promise<void> {
   await Promise.any(
     Array.from({ length: HOLDING_TRANSACTIONS }, () => database.transaction('write')),
   );
+}
+
+function driverOf(module: string, database: Database, isConcurrent = false): Driver {
+  const modes = {
+    read: { mode: 'read' },
+    write: isConcurrent ? CONCURRENT_MODE : undefined,
+  } as const;
+  return {
+    dialect: 'sqlite',
+    require: createRequire(new URL(import.meta.resolve(module))),
+    drizzle: { module: 'quorate/drizzle', options: { database } },
+    query: (sql, values) => database.query<ResultRow>(sql, values),
+    transaction: (kind, run) =>
+      database.transaction(
+        (tx) => run((sql, values) => tx.query<ResultRow>(sql, values)),
+        modes[kind],
+      ),
+  };
 }
 
 /**
@@ -30,24 +52,28 @@ async function main(module: string, text: string): Promise<void> {
   });
   process.on('disconnect', () => process.exit(0));
   let client: Database | undefined;
-  const load = async (order: Load): Promise<Answer> => {
-    const { work, perSecond, consistency = 'linearizable', pipelined } = order;
+  const open = ({ consistency = 'linearizable', pipelined, remote }: Partial<Load>): Database => {
     const timeoutMs = 120_000;
-    const database = node.database('bench', {
-      consistency,
-      timeoutMs,
-      ...(pipelined && { pipelined }),
-    });
-    if (order.remote) client ??= connect({ servers: [node.address], database: 'bench', timeoutMs });
-    const target = (order.remote && client) || database;
+    if (!remote)
+      return node.database('bench', { consistency, timeoutMs, ...(pipelined && { pipelined }) });
+    client ??= connect({ servers: [node.address], database: 'bench', timeoutMs });
+    return client;
+  };
+  const standard = new StandardApplication((access) =>
+    driverOf(module, open(access), access.concurrent),
+  );
+  const load = async (order: Load): Promise<Answer> => {
+    const { work, perSecond } = order;
+    if (isStandardWork(work)) return await standard.load(work, order);
+    const database = open(order);
     const operation = isOrmWork(work)
       ? await ormWork(work, {
           module,
-          database: target,
+          database,
           isConcurrent: order.concurrent === true,
-          isRemote: target === client,
+          isRemote: database === client,
         })
-      : workOn(target, work, order.concurrent);
+      : workOn(database, work, order.concurrent);
     if (work === 'select-local') {
       const reader = database.local;
       if (reader === undefined) throw new Error('a node has a local reader');
@@ -82,6 +108,8 @@ async function main(module: string, text: string): Promise<void> {
         const rows = await node.database('bench', { timeoutMs: 120_000 }).query(order.sql);
         return { answer: 'rows', rows: rows.map((row) => ({ ...row })) };
       }
+      case 'evidence':
+        return await standard.evidence(order.work, order.access);
       case 'hold':
         await holdWriteLock(node.database('bench'));
         return { answer: 'done' };

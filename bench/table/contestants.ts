@@ -1,6 +1,6 @@
 import type { Figures } from '../load/figures.ts';
 import type { Load } from '../load/order.ts';
-import { isOrmWork } from '../load/orms.ts';
+import { isOrmWork, type OrmWork } from '../load/orms.ts';
 import { isPostgresWork } from '../load/postgres-works.ts';
 import type { ClientLoad } from '../load/programs.ts';
 import { type PeerWork, ROWS, type WorkName } from '../load/works.ts';
@@ -89,7 +89,7 @@ export async function others(
 /** PostgreSQL, asked over loopback by a Node process with one connection for each client. */
 export async function postgres(
   stage: Stage,
-  { work, clients }: InProcess<Load['work']>,
+  { work, clients }: InProcess<WorkName | OrmWork>,
   start = () => stage.postgres(),
 ): Promise<Contestant[]> {
   const cluster = isOrmWork(work) || isPostgresWork(work) ? await start() : undefined;

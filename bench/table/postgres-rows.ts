@@ -1,6 +1,6 @@
-import type { Load } from '../load/order.ts';
 import { type OrmWork, ormSchema } from '../load/orms.ts';
 import { isOverlapping, overlappingSchema } from '../load/overlapping.ts';
+import type { WorkName } from '../load/works.ts';
 import { OWN_BUILD } from '../servers/build.ts';
 import { installOrms } from '../servers/orm-clients.ts';
 import { POSTGRES } from '../servers/postgres-cluster.ts';
@@ -11,11 +11,15 @@ import type { Row } from './row.ts';
 import { HOSTS, type Stage } from './stage.ts';
 
 const QUORATE = OWN_BUILD.name;
-export const PIPELINED = `${QUORATE}, pipelined`;
+export const PIPELINED = pipelining(QUORATE);
 export const CONCURRENT = concurrently(QUORATE);
 
+function pipelining(name: string): string {
+  return `${name}, pipelined`;
+}
+
 /** Name of a build's contestant whose transactions run in the mode `concurrent`. */
-function concurrently(name: string): string {
+export function concurrently(name: string): string {
   return `${name}, concurrent`;
 }
 
@@ -29,7 +33,7 @@ interface Setting {
   readonly prefix: string;
   readonly purposes: readonly string[];
   quorate(stage: Stage): Promise<QuorateCluster[]>;
-  postgres(stage: Stage, how: InProcess<Load['work']>): Promise<Contestant[]>;
+  postgres(stage: Stage, how: InProcess<WorkName | OrmWork>): Promise<Contestant[]>;
 }
 
 const ON_LOOPBACK: Setting = {
@@ -52,16 +56,14 @@ const CALLS: readonly Call[] = [
   ['select', 'SELECT by key', { work: 'select' }],
   ['select-lease', 'SELECT by key with `lease`', { work: 'select', consistency: 'lease' }],
   ['insert', 'INSERT', { work: 'insert' }],
-  ['page', 'web page', { work: 'page' }],
-  ['page-lease', 'web page with `lease`', { work: 'page', consistency: 'lease' }],
 ];
 
 const TRANSACTIONS: readonly Call[] = [
-  ['orm', 'ORM transaction', { work: 'transaction-orm' }],
+  ['mixed', 'transaction of five statements', { work: 'transaction-mixed' }],
   [
-    'orm-pipelined',
-    'ORM transaction with `pipelined`',
-    { work: 'transaction-orm', pipelined: true },
+    'mixed-pipelined',
+    'transaction of five statements with `pipelined`',
+    { work: 'transaction-mixed', pipelined: true },
   ],
 ];
 
@@ -76,13 +78,10 @@ function callRow(setting: Setting, [id, title, call]: Call): Row {
     title,
     who: [QUORATE, onFollower(QUORATE), POSTGRES],
     contestants: async (stage) => [
-      ...(await setting.quorate(stage))
-        // Other builds may not know the option.
-        .filter(({ build }) => build === OWN_BUILD || !how.pipelined)
-        .flatMap((cluster) => [
-          inProcess(cluster, how),
-          inProcess(cluster, { ...how, on: 'follower' }, onFollower(cluster.name)),
-        ]),
+      ...(await setting.quorate(stage)).flatMap((cluster) => [
+        inProcess(cluster, how),
+        inProcess(cluster, { ...how, on: 'follower' }, onFollower(cluster.name)),
+      ]),
       ...(await setting.postgres(stage, how)),
     ],
     purposes: setting.purposes,
@@ -101,7 +100,11 @@ function addTables(stage: Stage, what: string, schema: (key: string) => string[]
   });
 }
 
-function inDrafts(cluster: QuorateCluster, how: InProcess<Load['work']>): Contestant {
+function inPipeline(cluster: QuorateCluster, how: InProcess): Contestant {
+  return inProcess(cluster, { ...how, pipelined: true }, pipelining(cluster.name));
+}
+
+function inDrafts(cluster: QuorateCluster, how: InProcess<WorkName | OrmWork>): Contestant {
   return inProcess(cluster, { ...how, concurrent: true }, concurrently(cluster.name));
 }
 
@@ -114,13 +117,12 @@ function concurrentRow(id: string, title: string, how: InProcess): Row {
     title,
     who: [QUORATE, POSTGRES],
     contestants: async (stage) => {
-      const own = await stage.quorateOnHosts(OWN_BUILD);
       if (isTransaction && how.work !== 'transfer')
         await addTables(stage, 'overlapping transactions', overlappingSchema);
       const clusters = await ON_HOSTS.quorate(stage);
       return [
         ...clusters.map((cluster) => inProcess(cluster, how)),
-        ...(mayPipeline ? [inProcess(own, { ...how, pipelined: true }, PIPELINED)] : []),
+        ...(mayPipeline ? clusters.map((cluster) => inPipeline(cluster, how)) : []),
         ...(isTransaction ? clusters.map((cluster) => inDrafts(cluster, how)) : []),
         ...(await ON_HOSTS.postgres(stage, how)),
       ];
@@ -198,10 +200,6 @@ export const CONCURRENT_ROWS: readonly Row[] = [
   concurrentRow('hot-16', '16 transactions that read and write one row', {
     ...EVERYWHERE,
     work: 'hot-row',
-  }),
-  concurrentRow('order-entry-16', 'order entry with 16 clients', {
-    ...EVERYWHERE,
-    work: 'order-entry',
   }),
 ];
 

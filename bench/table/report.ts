@@ -42,6 +42,27 @@ export function tableOf(outcomes: readonly Outcome[]): string {
   return markdown(head, lines);
 }
 
+/** Compares each contestant of the build `own` with the same one of the build `other`, the lowest ratio first. */
+export function buildsTable(outcomes: readonly Outcome[], own: string, other: string): string {
+  const p99 = (result: Result): string => time(medianOf(result, ({ figures }) => figures.p99));
+  const pairs = outcomes.flatMap(({ row, results }) =>
+    results.flatMap((ours) => {
+      const [build, ...variant] = ours.name.split(', ');
+      const theirs = results.find(({ name }) => name === [other, ...variant].join(', '));
+      if (build !== own || theirs === undefined) return [];
+      const ratio = medianRate(ours) / medianRate(theirs);
+      return [
+        {
+          ratio,
+          cells: [[row.id, ...variant].join(', '), ratio.toFixed(2), p99(ours), p99(theirs)],
+        },
+      ];
+    }),
+  );
+  const lines = pairs.toSorted((a, b) => a.ratio - b.ratio).map(({ cells }) => cells);
+  return markdown(['row', `rate ÷ that of ${other}`, 'p99', "the other's p99"], lines);
+}
+
 /** Returns a Markdown table; short lines are filled with empty cells. */
 export function markdown(head: readonly string[], lines: readonly (readonly string[])[]): string {
   const full = lines.map((cells) => [

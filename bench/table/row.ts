@@ -8,6 +8,8 @@ export interface Row {
   /** All intended contestants. Those that do not take part are reported as missing. */
   readonly who: readonly string[];
   contestants(stage: Stage): Promise<Contestant[]>;
+  /** Called after the last run. If it throws, the row has no results. */
+  verify?(stage: Stage): Promise<void>;
   /** Purposes of its own clusters, which end when no later row has the same purpose. */
   readonly purposes?: readonly string[];
 }

@@ -34,6 +34,7 @@ import {
 import { CALL_ROWS, HOSTS_ROWS, ORM_ROWS } from './postgres-rows.ts';
 import type { Row } from './row.ts';
 import type { Stage } from './stage.ts';
+import { STANDARD_ROWS } from './standard-rows.ts';
 
 const QUORATE = 'quorate';
 const ONE_NATIVE = ['better-sqlite3'] as const;
@@ -254,7 +255,7 @@ function readRow(clients: number, consistency: 'linearizable' | 'local'): Row {
   };
 }
 
-function transactionRow(name: 'inserts' | 'selects' | 'orm', title: string): Row {
+function transactionRow(name: 'inserts' | 'selects' | 'mixed', title: string): Row {
   const how = { work: `transaction-${name}`, clients: 1 } as const;
   return nativeRow(how.work, title, how);
 }
@@ -401,7 +402,7 @@ export const ALL_ROWS: readonly Row[] = [
   },
   transactionRow('inserts', 'transactions of 100 INSERTs in process'),
   transactionRow('selects', 'transactions of 100 SELECTs by key in process'),
-  transactionRow('orm', 'transactions of 5 statements in process, as an ORM sends them'),
+  transactionRow('mixed', 'transactions of 5 statements in process'),
   protocolRow('rows-1000', '1,000 rows by one statement over the protocol', {
     work: 'rows',
     connections: 1,
@@ -462,4 +463,5 @@ export const ALL_ROWS: readonly Row[] = [
     { work: 'select-large', clients: 8, consistency: 'local' },
   ),
   ...DISTANCES_MS.flatMap(distanceRows),
+  ...STANDARD_ROWS,
 ];

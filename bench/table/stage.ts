@@ -11,7 +11,7 @@ import { HiqliteCluster } from '../servers/hiqlite-cluster.ts';
 import { checkDelays, THREE_HOSTS } from '../servers/hosts.ts';
 import type { Given, PeerName } from '../servers/peer-name.ts';
 import { type PackageName, startPackage } from '../servers/peer-packages.ts';
-import { POSTGRES, PostgresCluster } from '../servers/postgres-cluster.ts';
+import { POSTGRES, PostgresCluster, type PostgresOptions } from '../servers/postgres-cluster.ts';
 import { QuorateCluster } from '../servers/quorate-cluster.ts';
 import { RqliteCluster } from '../servers/rqlite-cluster.ts';
 import { commitOf, noDelayOf, type Settings, segmentFlags } from './settings.ts';
@@ -80,7 +80,8 @@ export class Stage {
   /** Returns why a requested part is missing. */
   whyAbsent(name: string): string {
     const clients = ['the light client', 'the Go client'].map((client) => this.#absent.get(client));
-    const reasons = [this.#absent.get(name), this.#absent.get(onHosts(name)), ...clients];
+    const ofClusters = [...this.#absent].filter(([part]) => part.startsWith(`${name} `));
+    const reasons = [this.#absent.get(name), ofClusters.at(-1)?.[1], ...clients];
     return reasons.find((reason) => reason !== undefined) ?? 'no reason';
   }
 
@@ -206,23 +207,35 @@ export class Stage {
       await cluster.warmUp(seconds);
       const transfers = { work: 'transfer', clients: 16, seconds: seconds / 2 } as const;
       await cluster.loadEverywhere(transfers);
-      if (build === OWN_BUILD) await cluster.loadEverywhere({ ...transfers, pipelined: true });
-      // A build without this mode fails again in its rows, which say so.
-      await cluster.loadEverywhere({ ...transfers, concurrent: true }).catch(() => undefined);
-      const delays = await cluster.hosts.delaysOf(() => leader.load(COUNTED));
-      const settings = {
-        ...(await this.#quorateSettings(cluster)),
-        name: onHosts(build.name),
-        delays: checkDelays(delays, 1),
-      };
-      this.#settings.set(settings.name, () => Promise.resolve(settings));
+      // A build without one of these modes fails again in its rows, which say so.
+      for (const mode of [{ pipelined: true }, { concurrent: true }] as const)
+        await cluster.loadEverywhere({ ...transfers, ...mode }).catch(() => undefined);
+      await this.checkQuorateDelays(cluster);
       return cluster;
     });
   }
 
+  /** Records the settings of a cluster on simulated hosts. Throws if it escapes their delays. */
+  async checkQuorateDelays(cluster: QuorateCluster): Promise<void> {
+    const leader = await cluster.leader();
+    const delays = await cluster.hosts.delaysOf(() => leader.load(COUNTED));
+    this.#recordOnHosts(await this.#quorateSettings(cluster), checkDelays(delays, 1));
+  }
+
+  /** The same for PostgreSQL, whose client adds a round trip. */
+  async checkPostgresDelays(cluster: PostgresCluster): Promise<void> {
+    const delays = await cluster.hosts.delaysOf(() => cluster.client.load(COUNTED));
+    this.#recordOnHosts(await this.#postgresSettings(cluster), checkDelays(delays, 2));
+  }
+
+  #recordOnHosts(settings: Settings, delays: string): void {
+    const name = onHosts(settings.name);
+    this.#settings.set(name, () => Promise.resolve({ ...settings, name, delays }));
+  }
+
   postgres(): Promise<PostgresCluster | undefined> {
     return this.optional(POSTGRES, async () => {
-      const cluster = await this.#startPostgres('', {});
+      const cluster = await this.#warmPostgres('', {});
       this.#settings.set(POSTGRES, () => this.#postgresSettings(cluster));
       return cluster;
     });
@@ -230,32 +243,35 @@ export class Stage {
 
   /** Returns PostgreSQL as `quorateOnHosts` returns Quorate. Its client is on a fourth host. */
   postgresOnHosts(): Promise<PostgresCluster | undefined> {
-    const name = onHosts(POSTGRES);
-    return this.optional(name, async () => {
-      const cluster = await this.#startPostgres(HOSTS, THREE_HOSTS);
+    return this.optional(onHosts(POSTGRES), async () => {
+      const cluster = await this.#warmPostgres(HOSTS, THREE_HOSTS);
       await cluster.client.ask({
         order: 'run',
         sql: [...bankSchema('bigserial'), 'vacuum analyze'],
       });
-      const delays = await cluster.hosts.delaysOf(() => cluster.client.load(COUNTED));
-      const settings = {
-        ...(await this.#postgresSettings(cluster)),
-        name,
-        delays: checkDelays(delays, 2),
-      };
-      this.#settings.set(name, () => Promise.resolve(settings));
+      await this.checkPostgresDelays(cluster);
       return cluster;
     });
   }
 
-  async #startPostgres(purpose: string, conditions: Conditions): Promise<PostgresCluster> {
+  /** Starts a cluster that ends with its purpose. Throws if PostgreSQL is missing or was not requested. */
+  async startPostgres(
+    purpose: string,
+    conditions: Conditions,
+    options?: PostgresOptions,
+  ): Promise<PostgresCluster> {
     this.demand('postgresql');
     // PostgreSQL may run as another user, who has to reach its directory.
     chmodSync(this.directory, 0o711);
     const cluster = await PostgresCluster.on(`${this.directory}/${purpose}postgresql`, conditions);
     this.atEnd(() => cluster.stop(), purpose);
-    await cluster.start();
-    await cluster.client.load({ work: 'page', clients: 1, seconds: this.warmUpSeconds / 4 });
+    await cluster.start(options);
+    return cluster;
+  }
+
+  async #warmPostgres(purpose: string, conditions: Conditions): Promise<PostgresCluster> {
+    const cluster = await this.startPostgres(purpose, conditions);
+    await cluster.client.load({ work: 'select', clients: 1, seconds: this.warmUpSeconds / 4 });
     return cluster;
   }
 
