@@ -1,4 +1,4 @@
-import { isDate } from '../../common/base/index.ts';
+import { isDate, shareClass } from '../../common/base/index.ts';
 import {
   AdapterConnection,
   type ConnectionSettings,
@@ -14,25 +14,36 @@ interface Source {
   isDestroyed: boolean;
 }
 
+/** Follows the statements of the connection of one `QueryRunner`. */
+export interface StatementHooks {
+  /** Throws if the caller may not send a statement now. */
+  admit(): void;
+  succeeded(sql: string): void;
+  failed(sql: string, error: unknown): void;
+}
+
 /** A connection in the form of an `expo-sqlite` database. */
 export class ExpoConnection implements ExpoDatabase {
   readonly #settings: ConnectionSettings;
   readonly #source: Source;
   readonly #connection: AdapterConnection;
+  readonly #hooks: StatementHooks | undefined;
   #running = 0;
 
   constructor(
     settings: ConnectionSettings,
     source: Source = { inUse: new Set(), isDestroyed: false },
+    hooks?: StatementHooks,
   ) {
     this.#settings = settings;
     this.#source = source;
+    this.#hooks = hooks;
     this.#connection = new AdapterConnection(settings);
   }
 
   /** Returns a new connection, which is closed together with this one. */
-  another(): ExpoConnection {
-    return new ExpoConnection(this.#settings, this.#source);
+  another(hooks: StatementHooks): ExpoConnection {
+    return new ExpoConnection(this.#settings, this.#source, hooks);
   }
 
   async runAsync(sql: string): Promise<void> {
@@ -63,16 +74,25 @@ export class ExpoConnection implements ExpoDatabase {
     if (this.#source.isDestroyed) await connection.release('destroy()');
     this.#source.inUse.add(connection);
     this.#running++;
+    const admitted = (): AdapterConnection => {
+      this.#hooks?.admit();
+      return connection;
+    };
     try {
       const stored = spreadParameters(sql, values).map(storedValue);
-      const { rowsAffected: changes, rows, ids } = await executeWithIds(connection, sql, stored);
+      const { rowsAffected: changes, rows, ids } = await executeWithIds(admitted, sql, stored);
+      this.#hooks?.succeeded(sql);
       return { changes, lastInsertRowId: ids, getAllAsync: async () => rows };
+    } catch (error) {
+      this.#hooks?.failed(sql, error);
+      throw error;
     } finally {
       this.#running--;
       if (this.#running === 0 && connection.isPlain) this.#source.inUse.delete(connection);
     }
   }
 }
+shareClass(ExpoConnection, 'ExpoConnection');
 
 /**
  * Writes a `Date` as TypeORM stores it in entities, `2026-12-20 09:00:00.000`, so that the two can be compared. TypeORM

@@ -20,14 +20,15 @@ interface ResultWithIds extends Pick<AdapterResult<unknown>, 'rows' | 'rowsAffec
   readonly ids: LastIds;
 }
 
+/** `connection` is called for each statement that this takes, and throws if the transaction has failed meanwhile. */
 export async function executeWithIds(
-  connection: AdapterConnection,
+  connection: () => AdapterConnection,
   sql: string,
   values: readonly unknown[],
 ): Promise<ResultWithIds> {
   const found = await upserted(connection, sql, values);
   if (found !== undefined) return found;
-  const { rows, rowsAffected, lastInsertRowid: id } = await connection.execute(sql, values);
+  const { rows, rowsAffected, lastInsertRowid: id } = await connection().execute(sql, values);
   return { rows, rowsAffected, ids: id === undefined ? undefined : Number(id) };
 }
 
@@ -36,15 +37,15 @@ export async function executeWithIds(
  * inserted rows, and TypeORM treats an entity without an id as a failure. Returns undefined for other statements.
  */
 async function upserted(
-  connection: AdapterConnection,
+  connection: () => AdapterConnection,
   sql: string,
   values: readonly unknown[],
 ): Promise<ResultWithIds | undefined> {
   const found = upsertOf(sql);
-  if (found === undefined || (await wouldShowHiddenRowids(connection, sql))) return undefined;
+  if (found === undefined || (await wouldShowHiddenRowids(connection(), sql))) return undefined;
   let result: AdapterResult<{ readonly id: number }>;
   try {
-    result = await connection.execute<{ readonly id: number }>(`${sql} ${IDS}`, values);
+    result = await connection().execute<{ readonly id: number }>(`${sql} ${IDS}`, values);
   } catch (error) {
     // The table has no rowid, or the INSERT already has a RETURNING clause. The caller then runs the INSERT unchanged.
     if (/no such column: rowid|syntax error/.test(String(error))) return undefined;
@@ -54,7 +55,7 @@ async function upserted(
   if (rows.length < found.rows) {
     // RETURNING omits rows that ON CONFLICT skipped. To get their ids, run an upsert that skips none and roll it back.
     const finding = `${found.insert} ON CONFLICT DO UPDATE SET rowid = rowid ${IDS}`;
-    rows = await connection
+    rows = await connection()
       .runAndRollBack<{ readonly id: number }>(finding, values)
       .catch(() => []);
   }

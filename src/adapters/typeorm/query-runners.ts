@@ -1,9 +1,19 @@
 import { watchMethod } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
+import {
+  EntityKeys,
+  type EventSource,
+  type Merger,
+  markGeneratedValues,
+  type ValueGenerator,
+} from './entity-keys.ts';
 import { ExpoConnection } from './expo-connection.ts';
+import { RollbackGuard, type TransactionControl } from './rollback-guard.ts';
 
 /** The internals of TypeORM's driver for `expo-sqlite` that are wrapped. */
-interface Driver {
+interface Driver extends ValueGenerator {
+  /** Set by `isolateTransactions`, so that a second call wraps nothing twice. */
+  isIsolated?: true;
   /** The one runner that the driver would give to every caller. */
   queryRunner: QueryRunner | undefined;
   readonly databaseConnection: unknown;
@@ -12,14 +22,24 @@ interface Driver {
 
 /** The members of a `DataSource` that give out an `EntityManager`. */
 interface Managers {
-  readonly manager: object;
-  createEntityManager(runner?: QueryRunner): object;
+  readonly manager: Manager;
+  createEntityManager(runner?: QueryRunner): Manager;
 }
 
-interface QueryRunner {
+interface Manager extends Merger {
+  readonly queryRunner?: QueryRunner;
+  transaction(...args: unknown[]): Promise<unknown>;
+}
+
+interface QueryRunner extends TransactionControl, EventSource {
   connect(): Promise<unknown>;
   release(): Promise<void>;
 }
+
+const runners = new WeakMap<
+  QueryRunner,
+  { readonly guard: RollbackGuard; readonly keys: EntityKeys }
+>();
 
 /**
  * Gives each transaction of a `DataSource` its own connection, as TypeORM does for PostgreSQL. For SQLite it shares one,
@@ -28,34 +48,70 @@ interface QueryRunner {
  */
 export function isolateTransactions<T extends { readonly driver: object }>(source: T): T {
   const driver = source.driver as Driver;
+  if (driver.isIsolated) return source;
+  driver.isIsolated = true;
   const createQueryRunner = driver.createQueryRunner.bind(driver);
   driver.createQueryRunner = () => {
     driver.queryRunner = undefined;
-    const runner = createQueryRunner();
-    const release = runner.release.bind(runner);
-    let connection: ExpoConnection | undefined;
-    runner.connect = async () => {
-      connection ??= firstConnection(driver).another();
-      return connection;
-    };
-    runner.release = async () => {
-      await release();
-      await connection?.reset();
-    };
-    return runner;
+    return isolated(createQueryRunner(), driver);
   };
+  markGeneratedValues(driver);
   watchManagers(source as T & Managers);
   return source;
 }
 
+function isolated(runner: QueryRunner, driver: Driver): QueryRunner {
+  const guard = new RollbackGuard(runner);
+  const keys = new EntityKeys(runner, guard);
+  runners.set(runner, { guard, keys });
+  const release = runner.release.bind(runner);
+  let connection: ExpoConnection | undefined;
+  runner.connect = async () => {
+    connection ??= firstConnection(driver).another({
+      admit: () => guard.check(),
+      succeeded: (sql) => keys.succeeded(sql),
+      failed: (sql, error) => keys.failed(sql, error),
+    });
+    return connection;
+  };
+  runner.release = async () => {
+    await release();
+    await connection?.reset().catch((error: unknown) => {
+      keys.rolledBack();
+      throw error;
+    });
+  };
+  return runner;
+}
+
 /** Each `QueryRunner` has a manager of its own, which can also run a callback in a transaction. */
 function watchManagers(source: Managers): void {
-  watchMethod(source.manager, 'transaction');
+  watchManager(source.manager);
   const createEntityManager = source.createEntityManager.bind(source);
-  source.createEntityManager = (runner) => {
-    const manager = createEntityManager(runner);
-    watchMethod(manager, 'transaction');
-    return manager;
+  source.createEntityManager = (runner) => watchManager(createEntityManager(runner));
+}
+
+function watchManager(manager: Manager): Manager {
+  if (manager.queryRunner === undefined) guardCallbacks(manager);
+  else runners.get(manager.queryRunner)?.keys.watch(manager);
+  watchMethod(manager, 'transaction');
+  return manager;
+}
+
+/** A manager without a runner creates one for each transaction. */
+function guardCallbacks(manager: Manager): void {
+  const guarded = (argument: unknown): unknown => {
+    if (typeof argument !== 'function') return argument;
+    return (inner: Required<Manager>): unknown => {
+      // Libraries that run each test in one transaction supply their own runner, on which this is only a savepoint.
+      const { queryRunner } = inner;
+      const own = queryRunner.transactionDepth > 1 ? undefined : runners.get(queryRunner);
+      return own === undefined ? argument(inner) : own.guard.runCallback(() => argument(inner));
+    };
+  };
+  const { transaction } = manager;
+  manager.transaction = function (...args) {
+    return transaction.apply(this, args.map(guarded));
   };
 }
 
