@@ -22,8 +22,8 @@ export function watchTransactions<T extends object>(orm: T): T {
     const text = "expected a PrismaClient, a Sequelize, or MikroORM's em.getConnection()";
     throw new QuorateError('INVALID_ARGUMENT', text);
   }
-  watchMethod(orm, name);
   adaptSequelize(orm);
+  watchMethod(orm, name);
   if (name === '$transaction') separateBatches(orm as Prisma);
   return orm;
 }
