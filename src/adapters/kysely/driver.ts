@@ -37,6 +37,11 @@ export class QuorateDriver extends SqliteDriver {
     await connection.executeQuery(CompiledQuery.raw(begin));
   }
 
+  override async rollbackTransaction(connection: DatabaseConnection): Promise<void> {
+    const send = (): Promise<void> => super.rollbackTransaction(connection);
+    await (connection instanceof KyselyConnection ? connection.rollBack(send) : send());
+  }
+
   override async releaseConnection(connection?: DatabaseConnection): Promise<void> {
     if (!(connection instanceof KyselyConnection)) return;
     this.#connections.delete(connection);

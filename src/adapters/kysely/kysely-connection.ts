@@ -1,6 +1,7 @@
 import type { CompiledQuery, DatabaseConnection, QueryResult } from 'kysely';
 import * as kysely from 'kysely';
-import { QuorateError } from '../../common/base/index.ts';
+import { pause, QuorateError } from '../../common/base/index.ts';
+import { systemClock } from '../../common/platform/index.ts';
 import { AdapterConnection } from '../connection/index.ts';
 import { exactNames } from './exact-names.ts';
 
@@ -11,6 +12,9 @@ const CHANGING: ReadonlySet<string> = new Set([
   'DeleteQueryNode',
 ]);
 
+/** The class of the ids that the imported Kysely gives its queries. */
+const OWN_QUERY_ID = kysely.CompiledQuery.raw('').queryId?.constructor;
+
 interface Abortable {
   readonly signal?: AbortSignal | undefined;
 }
@@ -18,9 +22,13 @@ interface Abortable {
 export class KyselyConnection extends AdapterConnection implements DatabaseConnection {
   /** Check that runs before each query outside a transaction while migrating. Throws if the migration lock is lost. */
   guard: (() => Promise<void>) | undefined;
+  #isRollingBack = false;
+  /** Whether another installation of Kysely uses this connection. MikroORM brings its own. */
+  #servesOtherKysely = false;
 
   /** As Kysely specifies, aborting `signal` does not stop the query. Only `cancelQuery` does. */
   async executeQuery<R>(query: CompiledQuery, options?: Abortable): Promise<QueryResult<R>> {
+    this.#admit(query);
     if (!this.inTransaction) await this.guard?.();
     const { columns, rows, rowsAffected, lastInsertRowid } = await this.execute<R>(
       textOf(query),
@@ -39,6 +47,7 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
     chunkSize = 1,
     { signal }: Abortable = {},
   ): AsyncIterableIterator<QueryResult<R>> {
+    this.#admit(query);
     if (!this.inTransaction) await this.guard?.();
     let rows: R[] = [];
     try {
@@ -56,11 +65,33 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
     if (rows.length > 0) yield { rows };
   }
 
+  /**
+   * Sends ROLLBACK by `send`, and refuses other queries meanwhile. Kysely 0.28 and 0.29.6 go on sending those of a failed
+   * `Promise.all` until this has returned, and they would commit alone.
+   */
+  async rollBack(send: () => Promise<void>): Promise<void> {
+    this.#isRollingBack = true;
+    try {
+      await send();
+    } finally {
+      // The queries that Kysely has already queued all arrive before the next turn of the event loop.
+      await pause(systemClock, 0);
+      this.#isRollingBack = false;
+    }
+  }
+
+  #admit({ sql, queryId }: CompiledQuery): void {
+    this.#servesOtherKysely ||= queryId?.constructor !== OWN_QUERY_ID;
+    if (this.#isRollingBack && sql !== 'rollback')
+      throw new QuorateError('TX_CLOSED', 'the query was sent after its transaction had failed');
+  }
+
   /** Rethrows a query's error. If the transaction was rolled back, marks the error so Kysely 0.29+ skips ROLLBACK. */
   async #failed(error: unknown): Promise<never> {
     const mark: unknown = Reflect.get(kysely, 'markAsAbortedTransactionErrorOrThrow');
     const isEnded = error instanceof QuorateError && error.outcome === 'rolled-back';
-    if (this.inTransaction && isEnded && typeof mark === 'function') {
+    // A Kysely that ignores the mark would send further queries, which must still find the failed transaction.
+    if (this.inTransaction && isEnded && typeof mark === 'function' && !this.#servesOtherKysely) {
       await this.execute('rollback', []);
       mark(error);
     }

@@ -252,3 +252,20 @@ test('three instances that start together migrate once', async () => {
     await database.executeMultiple('drop table toy; delete from kysely_migration');
   }
 });
+
+test('the queued queries of a failed transaction do not commit alone, and its connection works afterwards', async () => {
+  const db = await open();
+  const add = (on: Kysely<Tables>, name: string) =>
+    on.insertInto('person').values({ name }).execute();
+  await db.connection().execute(async (connection) => {
+    let branches: Promise<unknown>[] = [];
+    const failing = connection.transaction().execute((tx) => {
+      branches = [...'aabcdefghijklmnop'].map((name) => add(tx, name));
+      return Promise.all(branches);
+    });
+    await expect(failing).rejects.toThrow('UNIQUE');
+    await Promise.allSettled(branches);
+    await add(connection, 'afterwards');
+  });
+  expect(await names(db)).toEqual(['afterwards']);
+});
