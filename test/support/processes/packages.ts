@@ -23,10 +23,13 @@ export const PRISMA_OFFLINE = {
   CHECKPOINT_DISABLE: '1',
 };
 
-/** Runs `prisma generate` for the `schema.prisma` of a directory in which Prisma is installed. */
-export function generatePrismaClient(directory: string): Promise<CommandResult> {
+/** Runs `prisma generate` for a schema in a directory in which Prisma is installed. */
+export function generatePrismaClient(
+  directory: string,
+  file = 'schema.prisma',
+): Promise<CommandResult> {
   const prisma = join(directory, 'node_modules/prisma/build/index.js');
-  const schema = join(directory, 'schema.prisma');
+  const schema = join(directory, file);
   return runCommand([process.execPath, prisma, 'generate', '--schema', schema], {
     env: PRISMA_OFFLINE,
   });

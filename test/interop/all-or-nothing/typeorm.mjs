@@ -1,0 +1,114 @@
+// Situations that only TypeORM has, in the form of situations.mjs.
+import { deepStrictEqual, rejects } from 'node:assert';
+import { afterTicks, endOf, fail, TICKS, twice } from './situations.mjs';
+
+const managed = ({ db, retry }) => ({ retry, transaction: (run) => db.transaction(run) });
+
+export const COMPARED = {
+  async 'a retry inserts in other ways'(orm) {
+    const [inserted, unheard, nulled] = [{ text: 'a' }, { text: 'b' }, { id: null, text: 'c' }];
+    const work = async (manager) => {
+      await manager.insert('note', inserted);
+      await manager.save('note', unheard, { listeners: false });
+      await manager.getRepository('note').save([nulled]);
+    };
+    const others = ['x', 'y', 'z'].map((text) => ({ text }));
+    await twice(managed(orm), work, () => orm.db.manager.save('note', others));
+  },
+
+  async 'a savepoint is rolled back'({ db }) {
+    const [before, inside] = [{ text: 'before' }, { text: 'inside' }];
+    await db.transaction(async (manager) => {
+      await manager.transaction((inner) => inner.save('note', before));
+      await rejects(manager.transaction((inner) => inner.save('note', inside).then(fail)));
+      await manager.save('note', { text: 'after' });
+      await manager.save('note', [before, inside]);
+    });
+  },
+
+  async 'a subscriber writes after the rollback'({ db }) {
+    db.subscribers.push({
+      afterTransactionRollback: ({ manager }) => manager.save('note', { text: 'logged' }),
+    });
+    await rejects(db.transaction(fail), /out of stock/);
+    db.subscribers.pop();
+  },
+
+  async 'a subscriber fails after the commit'({ db }) {
+    const note = { text: 'committed' };
+    db.subscribers.push({ afterTransactionCommit: fail });
+    await rejects(db.transaction((manager) => manager.save('note', note)));
+    db.subscribers.pop();
+    await db.manager.save('note', note);
+  },
+
+  async 'the application uses its runner again'({ db }) {
+    const runner = db.createQueryRunner();
+    const { manager } = runner;
+    const [kept, undone] = [{ text: 'kept' }, { text: 'undone' }];
+    await manager.save('note', kept);
+    await rejects(manager.transaction(fail));
+    await runner.startTransaction();
+    await manager.save('note', undone);
+    await runner.rollbackTransaction();
+    await manager.insert('note', { text: 'other' });
+    await manager.save('note', [kept, undone]);
+    await runner.release();
+  },
+};
+
+export const WITHOUT_TRACE = {
+  async 'a rollback restores the keys of objects'({ db }) {
+    const line = { position: 1, text: 'lamp' };
+    const notes = [
+      { text: 'order', lines: [line] },
+      { id: 77, text: 'chosen' },
+    ];
+    const removed = { id: 2 };
+    const keys = () => [notes[0].id, line.note, line.position, notes[1].id, removed.id];
+    const failing = db.transaction(async (manager) => {
+      await manager.save('note', notes);
+      await manager.remove('account', removed);
+      deepStrictEqual(keys(), [1, 1, 1, 77, undefined]);
+      await fail();
+    });
+    await rejects(failing, /out of stock/);
+    deepStrictEqual(keys(), [undefined, undefined, 1, 77, 2]);
+  },
+
+  async 'a branch is in a savepoint when the transaction fails'({ db }) {
+    const entered = Promise.withResolvers();
+    let branch;
+    const failing = db.transaction((manager) => {
+      branch = manager.transaction(async (inner) => {
+        entered.resolve();
+        for (const text of 'abc') await inner.save('note', { text });
+      });
+      return Promise.all([branch, entered.promise.then(fail)]);
+    });
+    await rejects(failing, /out of stock/);
+    await rejects(branch);
+  },
+
+  async "branches write during the rollback of the application's runner"({ db }) {
+    for (const ticks of TICKS) {
+      const runner = db.createQueryRunner();
+      const note = { text: 'late' };
+      await runner.startTransaction();
+      await runner.manager.increment('account', { id: 1 }, 'balance', 1);
+      const branches = [
+        () => runner.manager.upsert('account', { id: 3, balance: 0 }, ['id']),
+        () => runner.manager.save('note', note),
+      ].map((write) => endOf(write().then(write)));
+      await afterTicks(ticks, () => runner.rollbackTransaction());
+      await runner.release();
+      await Promise.all(branches);
+      deepStrictEqual(note.id, undefined);
+    }
+  },
+
+  async 'the manager of a committed transaction still works'({ db }) {
+    const manager = await db.transaction(async (inner) => inner);
+    await manager.remove('note', await manager.save('note', { text: 'brief' }));
+  },
+};
