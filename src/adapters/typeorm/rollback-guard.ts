@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
-import { QuorateError } from '../../common/base/index.ts';
+import { pause, QuorateError } from '../../common/base/index.ts';
+import { systemClock } from '../../common/platform/index.ts';
 
 /** The internals of a `QueryRunner` that control its transaction. */
 export interface TransactionControl {
@@ -74,7 +75,13 @@ export class RollbackGuard {
     try {
       await rollingBack.run(this, rollBack);
     } finally {
-      this.#isClosed = this.#callback !== undefined;
+      if (this.#callback === undefined) await this.#reopen();
     }
+  }
+
+  async #reopen(): Promise<void> {
+    // A branch may have got its answer together with the ROLLBACK. Its next statement comes in this turn of the event loop.
+    await pause(systemClock, 0);
+    this.#isClosed = false;
   }
 }
