@@ -30,7 +30,7 @@ Object.assign(process.env, { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' });
 
 const TOUR = fileURLToPath(new URL('../../scripts/suites/tour.js', import.meta.url));
 /** Without names, the tour runs all its scenarios. The other tests here already have a failover. */
-const SCENARIOS = IS_FULL_RUN ? [] : ['restart', 'long-query', 'commands'];
+const SCENARIOS = IS_FULL_RUN ? [] : ['restart', 'long-query', 'scheduled-backups'];
 
 afterAll(async () => {
   await stopAll();

@@ -68,7 +68,8 @@ async function askVeto(): Promise<string | undefined> {
   post({ kind: 'veto', reply }, [reply]);
   const [why] = await once(port1, 'message');
   port1.close();
-  return why;
+  // Deno delivers the message `undefined` as null.
+  return why ?? undefined;
 }
 
 async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
