@@ -91,7 +91,7 @@ export async function heldCheckpoint(site) {
   await site.withNode('data', { address }, async (db, warnings) => {
     const writeUntil = (what, condition) =>
       waitFor(what, async () => {
-        await db.execute('INSERT INTO note (body) VALUES (zeroblob(2000000))');
+        await db.execute('INSERT INTO note (body) VALUES (randomblob(2000000))');
         count++;
         return condition();
       });
