@@ -125,7 +125,7 @@ async function threadScript(file) {
   const [{ code }] = await chunksOf(
     { thread: file },
     {
-      inlined: /^(?:@noble\/hashes|yaml$)/,
+      inlined: /^(?:@noble\/hashes|yaml$|aws4fetch$)/,
       transform: { define: { 'import.meta.url': 'undefined' } },
       format: 'cjs',
       codeSplitting: false,

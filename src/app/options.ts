@@ -275,8 +275,9 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
   /**
    * Shuts the node down gracefully. New calls are refused, and running writes and transactions have `graceMs` to
    * finish. Those that are still waiting then are cancelled with the outcome 'rolled-back'. The node hands over its
-   * leadership, and its role as voter or stand-by, to other members, which takes 5 s at most. Further calls return the
-   * same promise.
+   * leadership, and its role as voter or stand-by, to other members, which takes 5 s at most. If no other member will
+   * archive its last writes for the scheduled backups, it then does so, for up to 20 s. Further calls return the same
+   * promise.
    * @example
    * process.once('SIGTERM', () => void node.close());
    */

@@ -115,7 +115,8 @@ export async function startWatchingNode(
       options.threads === false
         ? (await import('./node-server/inline-node-server.ts')).startInline
         : startThreaded;
-    const handle = await start(nodeServer, sink, listener, network, backups?.veto, share);
+    const withArchive = { ...nodeServer, archive: backups?.archive };
+    const handle = await start(withArchive, sink, listener, network, backups?.veto, share);
     if (signal?.aborted === true) {
       await handle.close();
       throw signal.reason;

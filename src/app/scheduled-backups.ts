@@ -7,6 +7,7 @@ import {
   ignoredProxyNote,
   openStorage,
   S3_URL,
+  type StorageOptions,
   s3Settings,
   temporaryRoot,
   watchArchive,
@@ -23,6 +24,8 @@ export type StartBackups = (client: Client, node: BackedUpNode) => Pick<BackupTa
 
 export interface PreparedBackups {
   readonly start: StartBackups;
+  /** See `NodeServerOptions.archive`. */
+  readonly archive: StorageOptions | undefined;
   /** Objects to an empty cluster if the destination shows that these nodes had data. */
   readonly veto: BootstrapVeto;
 }
@@ -37,7 +40,7 @@ export async function prepareBackups(
   log: Logger,
 ): Promise<PreparedBackups> {
   const { dir: dataDirectory, insecure, address, join = [] } = options;
-  const { to, s3 } = schedule;
+  const { to, s3, encryptionKey } = schedule;
   if (S3_URL.test(to)) {
     const { bucketUrl } = s3Settings(to, s3);
     refuseCleartext(bucketUrl, insecure);
@@ -47,6 +50,7 @@ export async function prepareBackups(
   const storage = await openStorage(schedule, temporaryRoot(dataDirectory));
   const platform = hostPlatform(dataDirectory, storage);
   return {
+    archive: schedule.log === false ? undefined : { to: storage.url, s3, encryptionKey },
     start: (client, node) => {
       const context = { schedule, storage, platform, client, node, log };
       const task = new BackupTask(context);

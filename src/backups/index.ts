@@ -19,12 +19,13 @@ export { previewTables } from './restore/table-preview.ts';
 export type { BackupPlatform } from './schedule/backup-platform.ts';
 export { BackupTask } from './schedule/backup-task.ts';
 export { DEFAULT_KEEP } from './schedule/default-keep.ts';
+export { prepareFinalArchive } from './schedule/final-archive.ts';
 export { hostPlatform } from './schedule/host-platform.ts';
-export type { BackedUpNode } from './schedule/make-backup.ts';
+export type { BackedUpNode, BackupContext } from './schedule/make-backup.ts';
 export { listBackups, openSource, type RestoreTarget } from './storage/catalogue.ts';
 export { backupTakenBy, type EarlierBackup } from './storage/earlier-backup.ts';
 export { backupsHolding, type HoldingBackup } from './storage/holding-backups.ts';
-export { backupFileName, MANIFEST, parseBackupName, parseManifest } from './storage/manifest.ts';
+export { backupFileName, MANIFEST, parseManifest } from './storage/manifest.ts';
 export { openStorage } from './storage/open-storage.ts';
 export {
   S3Client,
@@ -36,4 +37,5 @@ export { S3_URL, s3Settings } from './storage/s3-options.ts';
 export { ignoredProxyNote } from './storage/s3-proxy.ts';
 export { S3Storage } from './storage/s3-storage.ts';
 export type { Staging } from './storage/staging.ts';
+export type { StorageOptions } from './storage/storage.ts';
 export { temporaryFailure, temporaryRoot } from './storage/temporary-directory.ts';

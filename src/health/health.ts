@@ -1,5 +1,10 @@
 import type { StatusReport } from '../client/index.ts';
-import { type BackupReport, type Member, roughDuration } from '../common/base/index.ts';
+import {
+  type BackupReport,
+  type Member,
+  newestBackup,
+  roughDuration,
+} from '../common/base/index.ts';
 import { type Availability, availabilityOf, type MemberHealth } from './availability.ts';
 import { backupWarnings, lacksNewestKey } from './backup-findings.ts';
 import { withBlockedWrites } from './blocked-writes.ts';
@@ -52,7 +57,7 @@ export function assessCluster({ members, answers }: ClusterReplies): ClusterHeal
   if (clusters.length > 1) return splitHealth(clusters, answers);
   const states = statusReportsOf(answers.values());
   const leader = leaderOf({ members, answers });
-  const backup = newestBackup(states);
+  const backup = backupProgress(states);
   const context: HealthContext = {
     members,
     leader,
@@ -128,11 +133,11 @@ function hasMajorityContact({ members, followers }: StatusReport): boolean {
   return 2 * silent.length < voters.length;
 }
 
-/** Returns the newest backup that any member reports (names sort by time), and up to when later writes are saved. */
-function newestBackup(states: readonly StatusReport[]): ClusterHealth['backup'] {
+/** Returns the newest backup that any member reports, and up to when later writes are saved. */
+function backupProgress(states: readonly StatusReport[]): ClusterHealth['backup'] {
   const reports = states.flatMap(({ backup }) => backup ?? []);
   if (reports.length === 0) return undefined;
-  const last = reports.reduce((best, each) => (each.last > best ? each.last : best), '');
+  const last = newestBackup(reports.map((each) => each.last));
   const current = reports.filter((each) => each.last === last);
   const loggedTo = Math.max(...current.map((each) => each.loggedTo ?? 0)) || undefined;
   // A member that is behind, or has just started, knows only part of the lag.

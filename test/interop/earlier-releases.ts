@@ -29,6 +29,8 @@ export const RELEASE_0_2 = 'c983f073';
 export const RELEASE_0_3 = 'b82be002';
 /** Version 0.4.0. */
 export const RELEASE_0_4 = '9a9cb9a2';
+/** Version 0.5.0. */
+export const RELEASE_0_5 = '82eb4eff';
 
 export interface Release {
   readonly commit: string;

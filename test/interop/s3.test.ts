@@ -1,6 +1,10 @@
+import { cpSync, lstatSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { QuorateNode } from '../../dist/index.js';
+import { openStorage } from '../../src/backups/index.ts';
+import { ONE_BACKUP } from '../support/backup-interval.ts';
 import { eventually, freePort } from '../support/processes/processes.ts';
 import { PROGRAM, Program, startInProcess, stopAll } from '../support/processes/program.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
@@ -85,5 +89,65 @@ describe.skipIf(missing !== undefined)(`SeaweedFS (${missing ?? 'installed'})`, 
     const restored = await startInProcess(place.dir, { address: place.address });
     const sum = 'SELECT count(*) AS rows, sum(length(v)) AS bytes FROM t';
     expect(await restored.database('app').first(sum)).toMatchObject({ rows: 18, bytes: 17e6 + 6 });
+  });
+
+  test('with encryption, a stop completes the archive, and a started copy does not take it over', async () => {
+    const backup = {
+      everyMs: ONE_BACKUP.everyMs,
+      to: `${TO} drill`,
+      s3,
+      encryptionKey: '7a'.repeat(32),
+    };
+    const [dir, copyDir] = [join(root, 'production'), join(root, 'copy')];
+    const reported = (node: QuorateNode, field: 'last' | 'problem' | 'history', pattern: RegExp) =>
+      eventually(
+        `${pattern}`,
+        async () => pattern.exec((await node.status()).backup?.[field] ?? '') ?? undefined,
+      );
+    const other = (await startInProcess(join(root, 'other'))).database('app');
+    const restoredRows = async (cluster?: string): Promise<number> => {
+      await other.restore(backup.to, { s3, backupKey: backup.encryptionKey, cluster });
+      return (await other.query('SELECT v FROM t')).length;
+    };
+    let node = await startInProcess(dir, { backup });
+    const { address } = node;
+    await node.database('app').execute('CREATE TABLE t (v)');
+    await reported(node, 'last', /Z-/);
+    await node.close();
+    cpSync(dir, copyDir, { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
+    // The copy gets an address of its own, and never reaches the original.
+    const moved = await startInProcess(copyDir, { moved: true });
+    await eventually(
+      'the move',
+      async () => (await moved.cluster.members())[0].address === moved.address || undefined,
+    );
+    await moved.close();
+
+    node = await startInProcess(dir, { address, backup });
+    for (let i = 0; i < 20; i++) await node.database('app').execute('INSERT INTO t VALUES (1)');
+    await node.close();
+    expect(await restoredRows()).toBe(20);
+
+    node = await startInProcess(dir, { address, backup });
+    await reported(node, 'history', /^own/);
+    const copy = await startInProcess(copyDir, { address: moved.address, backup });
+    await reported(copy, 'last', /line2$/);
+    await copy.close();
+    const [, line, suffix] = await reported(
+      node,
+      'problem',
+      /--cluster (\w+).*the folders \*(\S+)/,
+    );
+    await node.close();
+    await expect(restoredRows()).rejects.toThrow(`--cluster ${line}`);
+    expect(await restoredRows(line)).toBe(20);
+
+    node = await startInProcess(dir, { address, backup });
+    await reported(node, 'problem', /another copy/);
+    const storage = await openStorage(backup);
+    for (const { name, files } of await storage.folders())
+      if (name.endsWith(suffix)) await storage.remove(name, [...files.keys()]);
+    await reported(node, 'problem', /^$/);
+    expect(await restoredRows()).toBe(20);
   });
 });

@@ -1,6 +1,12 @@
-import { MANIFEST, parseBackupName } from '../../../src/backups/index.ts';
+import { MANIFEST } from '../../../src/backups/index.ts';
 import type { Client } from '../../../src/client/index.ts';
-import { fillRandom, must, type Random, randomBelow } from '../../../src/common/base/index.ts';
+import {
+  fillRandom,
+  must,
+  parseBackupName,
+  type Random,
+  randomBelow,
+} from '../../../src/common/base/index.ts';
 import { rebuildCluster } from '../../../src/core/offline/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { expectQuorateError } from '../workloads/index.ts';
@@ -156,6 +162,17 @@ export class BackupCluster {
     throw new Violation('GAP', `${limitMs} ms after ${after}, writes do not reach the backups`);
   }
 
+  /** NEWEST: within `limitMs`, all members follow the backup that a restore takes. */
+  async expectOneNewest(limitMs: number): Promise<void> {
+    const followed = (): unknown[] => this.members.map(({ report }) => report?.last);
+    if (await this.until(() => followed().every((name) => name === this.promises.newest), limitMs))
+      return;
+    throw new Violation(
+      'NEWEST',
+      `a restore takes ${this.promises.newest}, but the members follow ${followed()}`,
+    );
+  }
+
   /** Whether no backup is being made, and all members know the newest one. */
   get isSettled(): boolean {
     const known = new Set(this.members.map(({ report }) => report?.last));
@@ -251,11 +268,7 @@ export class BackupCluster {
       const whole = folders.filter(([, files]) => files.includes(MANIFEST));
       // Abandoned lines keep their backups until scheduled ones have replaced them.
       const shares = isStrict ? 1 : Math.min(2, this.lines.size);
-      // If a backup's maker has died before the leader recorded it, nothing may be removed until the next one (KEPT).
-      const indexOf = (name = ''): number => parseBackupName(name)?.index ?? 0;
-      const recorded = Math.max(...this.members.map(({ report }) => indexOf(report?.last)));
-      const unrecorded = isStrict ? [] : whole.filter(([name]) => indexOf(name) > recorded);
-      const allowed = shares * must(this.#plan.schedule.keep) + Math.min(1, unrecorded.length);
+      const allowed = shares * must(this.#plan.schedule.keep);
       if (whole.length > allowed) return `${whole.length} backups`;
       // Without its manifest, nothing shows that the copy of a deleted database is ours to remove.
       const isUnlisted = ([name, files]: (typeof folders)[number]): boolean =>

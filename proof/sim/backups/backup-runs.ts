@@ -7,6 +7,7 @@ import { type AbandonedHistory, BackupCluster } from './backup-cluster.ts';
 import { type CallFault, DAMAGES, type Damage, FULL } from './bucket.ts';
 import { damageFile, TARGETS, type Target } from './damaged-files.ts';
 import type { BackupMember } from './member.ts';
+import { daysKeptAfter, leaveUnrecordedBackup, startCopy, stopGracefully } from './operations.ts';
 import type { BackupTools } from './tools.ts';
 
 const DAY_MS = 86_400_000;
@@ -58,13 +59,20 @@ const FAULTS = [
   'wrong-clock',
 ] as const;
 
-/** Seeds reach the last five by outages, mishaps, kills, wrong clocks and reverts. */
+/** Every fourth seed mixes these with the faults. A copy is started only at first, since it repeats the run so far. */
+const OPERATIONS = ['unrecorded-backup', 'graceful-stop', 'brief-run'] as const;
+
+/** Seeds reach the last six by outages, mishaps, kills, wrong clocks and reverts. */
 type Fault =
   | (typeof FAULTS)[number]
+  | (typeof OPERATIONS)[number]
+  | 'copy'
+  | 'copy-while-idle'
   | 'full'
   | 'unfinished-upload'
   | 'restart-in-outage'
   | 'slow-clock'
+  | 'unrecorded-future-backup'
   | 'far-revert';
 
 export interface BackupRunOptions extends Platform {
@@ -82,6 +90,10 @@ export interface BackupRunReport {
   readonly restores: number;
   /** For each moment that was tried, newest first, whether it could be restored. */
   readonly moments: readonly boolean[];
+  /** Number of restores to a time. */
+  readonly timedRestores: number;
+  /** How many restores of either kind each exception to the promises has excused. */
+  readonly excused: ReadonlyMap<string, number>;
   readonly calls: number;
   /** Equal for equal seeds. */
   readonly traceHash: string;
@@ -142,6 +154,9 @@ class BackupRun {
   readonly #everyMs: number;
   readonly #keep: number;
   readonly #abandoned: readonly AbandonedHistory[];
+  readonly #hasOperations: boolean;
+  /** Creates the same run again. */
+  readonly #twin: () => BackupRun;
 
   constructor(
     options: BackupRunOptions,
@@ -150,6 +165,8 @@ class BackupRun {
     given?: { nodes: number; everyMs: number },
   ) {
     this.#abandoned = abandoned;
+    this.#hasOperations = seed % 4 === 2;
+    this.#twin = () => new BackupRun(options, seed, [], given);
     this.#random = streamOf(seed, 'backup faults');
     this.#world = worldOf(options, seed, given?.nodes ?? this.#pick([1, 3, 3]));
     this.#everyMs = given?.everyMs ?? this.#pick([30_000, 60_000, DAY_MS]);
@@ -170,9 +187,8 @@ class BackupRun {
 
   async run(given?: readonly Fault[]): Promise<BackupRunReport | AbandonedHistory> {
     const cluster = this.#cluster;
-    await cluster.start();
-    await cluster.advance(this.#random.float() * 25_000);
-    const faults = given ?? Array.from({ length: ROUNDS }, () => this.#pick(FAULTS));
+    await this.#begin();
+    const faults = given ?? this.#drawFaults();
     for (const fault of faults) {
       this.#world.say(`fault: ${fault}`);
       if (fault === 'revert' || fault === 'far-revert') {
@@ -192,6 +208,7 @@ class BackupRun {
     }
     const endedAt = this.#world.scheduler.wallMs();
     await this.#heal();
+    await cluster.expectOneNewest(HEAL_MS);
     const moments = await this.#restoreMomentsBefore(endedAt);
     const isFrequent = this.#everyMs < DAY_MS;
     // An abandoned line stays until the new one has `keep` scheduled backups.
@@ -202,16 +219,61 @@ class BackupRun {
     );
     if (await cluster.until(() => cluster.problems.length > 0, CALM_MS))
       throw new Violation('LAG', `a false alarm: ${cluster.problems[0]}`);
-    const { writes, restores } = cluster.promises;
+    const { writes, restores, excused, moments: timedRestores } = cluster.promises;
     const traceHash = this.#world.trace.toString();
     return {
       faults,
       writes: writes.length,
       restores,
       moments,
+      timedRestores,
+      excused,
       calls: cluster.bucket.calls,
       traceHash,
     };
+  }
+
+  async #begin(): Promise<void> {
+    await this.#cluster.start();
+    await this.#cluster.advance(this.#random.float() * 25_000);
+  }
+
+  #drawFaults(): readonly Fault[] {
+    if (!this.#hasOperations) return Array.from({ length: ROUNDS }, () => this.#pick(FAULTS));
+    return [
+      this.#pick<Fault>([...OPERATIONS, 'copy', 'copy-while-idle']),
+      this.#pick(FAULTS),
+      this.#pick(OPERATIONS),
+    ];
+  }
+
+  async #operate(operation: (typeof OPERATIONS)[number]): Promise<void> {
+    await this.#heal();
+    if (operation === 'unrecorded-backup') {
+      const errorMs = this.#pick([3, 3, -40]) * DAY_MS;
+      return await leaveUnrecordedBackup(this.#world, this.#cluster, errorMs);
+    }
+    await stopGracefully(
+      this.#world,
+      this.#cluster,
+      operation === 'brief-run' ? 0 : this.#pick([0, 3_000, 3_000, 60_000]),
+    );
+    this.#repair();
+    if (operation === 'graceful-stop') return;
+    await stopGracefully(this.#world, this.#cluster, 0);
+    this.#repair();
+  }
+
+  async #startCopy(isIdle: boolean): Promise<void> {
+    const twin = this.#twin();
+    await twin.#begin();
+    for (const run of [twin, this]) {
+      await run.#heal();
+      await run.#cluster.pauseWrites();
+    }
+    this.#cluster.isWriting = true;
+    await this.#cluster.advance(20_000);
+    await startCopy(this.#cluster, twin.#cluster, isIdle);
   }
 
   async #restoreMomentsBefore(end: number): Promise<boolean[]> {
@@ -235,6 +297,15 @@ class BackupRun {
     const member = this.#pick([archiver, archiver, undefined]) ?? this.#pick(members);
     const { machine } = member;
     const durationMs = this.#pick([5_000, 20_000, 42_000, 60_000]);
+    if (fault === 'copy' || fault === 'copy-while-idle')
+      return await this.#startCopy(fault !== 'copy');
+    const operation = OPERATIONS.find((each) => each === fault);
+    if (operation !== undefined) return await this.#operate(operation);
+    if (fault === 'unrecorded-future-backup') {
+      await this.#heal();
+      await cluster.pauseWrites();
+      return await leaveUnrecordedBackup(this.#world, cluster, 3 * DAY_MS);
+    }
     if (fault === 'recover') return await this.#recover();
     if (fault === 'delete') return await this.#deleteBackups();
     if (fault === 'damage') return await this.#damage();
@@ -436,6 +507,24 @@ export async function runWithDamage(
   const problems = await damageFile(cluster, target, damage);
   await cluster.expectTidy(HEAL_MS, false);
   return problems;
+}
+
+/** Runs a lone node that keeps four daily backups. See `daysKeptAfter`. */
+export async function runThroughDays(
+  options: BackupRunOptions,
+  boots: readonly number[],
+): Promise<number[]> {
+  const schedule = { everyMs: DAY_MS, to: 's3://bucket', keep: 4 };
+  const world = worldOf({ ...options, keepsLog: true }, 1, 1);
+  const cluster = new BackupCluster(world, {
+    schedule,
+    tools: options.tools,
+    checkMs: 10,
+    writeEveryMs: 4_000,
+  });
+  await cluster.start();
+  await cluster.expectSaved(GAP_MS, 'the start');
+  return await daysKeptAfter(world, cluster, boots);
 }
 
 /** BASE: makes slow backups while databases are written and deleted. Resolves to the number of restores. */

@@ -6,6 +6,7 @@ import { loadSqlite, sha256, turn } from '../platform.ts';
 import {
   CALL_FAULTS,
   runBackupSeed,
+  runThroughDays,
   runWithBusyBackups,
   runWithDamage,
   runWithFaultAtCall,
@@ -34,13 +35,17 @@ function failure(run: string): (cause: unknown) => never {
 }
 
 test(
-  'seeds: backups keep their promises under faults (SAVED, LAG, KEPT, TIDY, GAP, INTACT, WHEN, LINE)',
+  'seeds: backups keep their promises under faults (SAVED, LAG, KEPT, TIDY, GAP, INTACT, WHEN, LINE, NEWEST, FINAL)',
   async () => {
     const quiet: number[] = [];
     const failed: string[] = [];
+    const totals = new Map<string, number>();
+    let allRestores = 0;
     for (let seed = first; seed < first + count; seed++) {
       const outcome = await runBackupSeed(options, seed).then(
-        ({ writes, restores }) => {
+        ({ writes, restores, timedRestores, excused }) => {
+          allRestores += restores + timedRestores;
+          for (const [why, times] of excused) totals.set(why, (totals.get(why) ?? 0) + times);
           if (Math.min(writes, restores) <= 5) quiet.push(seed);
           return `${writes} writes, ${restores} restores`;
         },
@@ -51,11 +56,13 @@ test(
       );
       if (IS_SEARCH) process.stdout.write(`seed ${seed}: ${outcome}\n`);
     }
+    for (const [why, times] of totals)
+      process.stdout.write(`excused ${times} of ${allRestores} restores: ${why}\n`);
     expect(failed).toEqual([]);
     // In a long search, the faults of a rare seed leave little time for writes and restores.
     expect(quiet.slice(Math.floor(count / 20))).toEqual([]);
   },
-  LIMIT_MS,
+  LIMIT_MS + count * 60_000,
 );
 
 test(
@@ -123,6 +130,23 @@ test('after a boot with slow clocks, a restore has no write from after its time 
 });
 
 test.each([
+  ['a backup whose maker died before recording it is adopted (NEWEST)', 'unrecorded-future-backup'],
+  ['a cluster that runs only briefly archives its writes when it stops (FINAL)', 'brief-run'],
+  ['a started copy does not take over the backups of an idle cluster (LINE)', 'copy-while-idle'],
+] as const)('%s', async (_, fault) => {
+  expect((await runWithOneFault(options, fault)).restores).toBeGreaterThan(5);
+});
+
+test.each([
+  ['two boots with a factory date', [1, 2, 3, -400, 3, -400, 3], [1, 2, 3, 3]],
+  ['a factory date every morning', [-400, 1, -400, 2, -400, 3, -400, 4], [1, 2, 3, 4]],
+  ['two boots with a date in the future', [1, 2, 900, 2, 900, 3], [2, 900, 900, 3]],
+  ['a clock that stays behind', [1, -9, -8, -7, -6], [-9, -8, -7, -6]],
+])('the days that retention keeps after %s', async (_, boots, kept) => {
+  expect(await runThroughDays(options, boots)).toEqual(kept);
+});
+
+test.each([
   ['first log file', 'empty', 1],
   ['first log file', 'delete', 3],
   ['last log file', 'cut', 1],
@@ -137,20 +161,11 @@ test.each([
   },
 );
 
+// A change of timing can lead a seed past its bug. So each seed here has a mutant in scripts/suites/mutants/backups.js, and
+// a scenario that can be written out is a test of its own instead. A seed that is known to fail is a `test.fails`.
 test.each([
-  ['a file is archived late after clocks were far ahead (WHEN)', 9_700_326],
-  ['a fast clock is corrected while the archiving member is paused (WHEN)', 9_700_689],
-  ['two abandoned lines give way to four scheduled backups (TIDY)', 9_700_343],
-  ['a snapshot follows a recovery before the next backup (LINE)', 9_700_487],
-  ['a lone node loses power after a backup, before its next log file (LINE)', 9_700_679],
-  ['a lone node is killed in an outage that has followed its backup (LINE)', 9_700_732],
-  ['a member is killed between storing a backup and recording it (TIDY)', 9_700_740],
-  ['the next log file reveals that the only one was deleted (KEPT)', 9_700_596],
-  ['old backups are removed while a member with a slow clock uploads one (KEPT)', 9_700_618],
-  ['a backup has no log yet, and the previous manifest is damaged (SAVED)', 9_700_690],
-  ['the end of the log is only in the previous folder, and is cut off (SAVED)', 9_700_761],
-  ['the end of the log is only in the previous folder, and is emptied (SAVED)', 9_700_876],
-  ['a member reports between listing a new backup and comparing its log (INTACT)', 9_700_784],
+  ['the log goes on in an earlier folder, with dates from a slow clock (SAVED)', 9_700_960],
+  ['all dates are from a slow clock, and the restore says so (WHEN)', 5_100_008],
 ])(
   'a recorded seed: %s',
   async (_, seed) => {

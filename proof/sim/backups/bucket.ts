@@ -76,10 +76,15 @@ export class SimulatedBucket {
     this.version++;
   }
 
+  /** Adds objects that a host outside of this world has stored. */
+  addAll(objects: Iterable<readonly [string, Uint8Array]>): void {
+    for (const [key, bytes] of objects) this.#set(key, bytes);
+  }
+
   /** Makes these the only objects. */
   replaceAll(objects: ReadonlyMap<string, Uint8Array>): void {
     for (const key of this.objects.keys()) if (!objects.has(key)) this.erase(key);
-    for (const [key, bytes] of objects) this.#set(key, bytes);
+    this.addAll(objects);
   }
 
   damage(key: string, damage: Damage): void {
@@ -182,13 +187,15 @@ export class SimulatedBucket {
 
   #list(query: S3Request['query']): S3Response {
     const after = query['continuation-token'] ?? query['start-after'] ?? '';
-    const keys = [...this.objects.keys()].filter(
-      (key) => key.startsWith(query.prefix) && key > after,
-    );
+    const names = [...this.objects.keys()]
+      .filter((key) => key.startsWith(query.prefix))
+      .map((key) => (query.delimiter === undefined ? key : `${key.split('/')[0]}/`));
+    const keys = [...new Set(names)].filter((key) => key > after);
     const page = keys.sort().slice(0, PAGE_KEYS);
-    const contents = page.map(
-      (key) =>
-        `<Contents><Key>${key}</Key><Size>${this.objects.get(key)?.length}</Size><ETag>${this.#tags.get(key)}</ETag></Contents>`,
+    const contents = page.map((key) =>
+      key.endsWith('/')
+        ? `<CommonPrefixes><Prefix>${key}</Prefix></CommonPrefixes>`
+        : `<Contents><Key>${key}</Key><Size>${this.objects.get(key)?.length}</Size><ETag>${this.#tags.get(key)}</ETag></Contents>`,
     );
     const more =
       keys.length > PAGE_KEYS

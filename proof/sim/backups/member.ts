@@ -1,7 +1,9 @@
 import {
+  type BackupContext,
   type BackupPlatform,
   type BackupSchedule,
   BackupTask,
+  prepareFinalArchive,
   S3Client,
   S3Storage,
   type Staging,
@@ -36,6 +38,7 @@ export class BackupMember {
   pausedUntil = 0;
   readonly #setting: BackupSetting;
   #directories = 0;
+  #running: { readonly task: BackupTask; readonly finalContext: () => BackupContext } | undefined;
 
   constructor(machine: SimulatedProcess, setting: BackupSetting) {
     this.machine = machine;
@@ -48,6 +51,19 @@ export class BackupMember {
     return this.machine.node?.program.backup;
   }
 
+  /** Does what a graceful stop does for the backups, and resolves to its warnings. The caller then ends the process. */
+  async closeBackups(): Promise<readonly string[]> {
+    const { task, finalContext } = must(this.#running);
+    const warnings: string[] = [];
+    await task.close();
+    const finish = await prepareFinalArchive({
+      ...finalContext(),
+      log: (_, message) => warnings.push(message),
+    });
+    await finish();
+    return warnings;
+  }
+
   #start(started: StartedNode): void {
     const { node, clock, random, log } = started;
     const { schedule, bucket, servers } = this.#setting;
@@ -55,7 +71,7 @@ export class BackupMember {
     if (!(clock instanceof ProcessClock)) throw new Error('a process has a clock of its own');
     const transport = bucket.transport(address, clock);
     const s3 = { bucket: 'bucket', prefix: '', transport, clock, random, partBytes: PART_BYTES };
-    new BackupTask({
+    const context: BackupContext = {
       schedule,
       storage: new S3Storage(schedule, new S3Client(s3), this.#staging(clock)),
       platform: this.#platform(clock),
@@ -78,7 +94,13 @@ export class BackupMember {
           node.program = { ...node.program, ...report };
         },
       },
+    };
+    const finalContext = (): BackupContext => ({
+      ...context,
+      storage: new S3Storage(schedule, new S3Client({ ...s3, attempts: 1 }), this.#staging(clock)),
+      client: createClient({ ...started, servers }),
     });
+    this.#running = { task: new BackupTask(context), finalContext };
   }
 
   #halfOfWork(clock: ProcessClock): Promise<void> {

@@ -1,5 +1,5 @@
-import { MANIFEST, parseBackupName, parseManifest } from '../../../src/backups/index.ts';
-import { ignore, messageOf } from '../../../src/common/base/index.ts';
+import { MANIFEST, parseManifest, type RestoreTarget } from '../../../src/backups/index.ts';
+import { codeOf, ignore, messageOf, parseBackupName } from '../../../src/common/base/index.ts';
 import type { Node } from '../../../src/core/node/index.ts';
 import { LATE_RUN_MS } from '../../../src/core/offline/index.ts';
 import { Violation } from '../invariants/violation.ts';
@@ -11,10 +11,10 @@ import type { Restored } from './tools.ts';
 const LAG_MAX_MS = 30_000;
 /** A member updates its status once a second. */
 const TICKS_MS = 2_500;
-/** Finds the backup and the recommended time in the error about a gap. */
-const GAP_REMEDY = /the backup (\S+) has a gap .*? --at (\S+Z)/;
-/** Finds the backup, the file and the recommended time in the error about a damaged log file. */
-const DAMAGE_REMEDY = /^(\S+): (log-\S+) is damaged .*? --at (\S+Z)/;
+/** Finds the backup and the recommended option in the error about a gap. */
+const GAP_REMEDY = /the backup (\S+) has a gap .*? --at(?:-index)? ([\w:.-]*\w)/;
+/** Finds the backup, the file and the recommended option in the error about a damaged log file. */
+const DAMAGE_REMEDY = /^(\S+): (log-\S+) is damaged .*? --at-index (\d+)/;
 
 export interface AcknowledgedWrite {
   readonly id: number;
@@ -42,6 +42,14 @@ export class BackupPromises {
   readonly damaged = new Map<string, string>();
   /** Number of restores that were run. */
   restores = 0;
+  /** Number of restores to a time, which `restores` does not count. */
+  moments = 0;
+  /** How many restores each exception to the promises has excused. */
+  readonly excused = new Map<string, number>();
+  /** The value of `--cluster`, while a copy of the cluster has backups in the bucket too. */
+  selectedLine: string | undefined;
+  /** The backup that the last restore of the newest state has used. */
+  newest: string | undefined;
   /** Whether any host has had a wrong clock. */
   wasClockWrong = false;
   /** The acknowledged writes of each history that a revert has ended, from the beginning. */
@@ -99,21 +107,38 @@ export class BackupPromises {
    * that time.
    */
   async checkMoment(at: number): Promise<boolean> {
+    this.moments++;
     const restored = await this.restore(at).catch((error: unknown) => {
       if (!this.wasClockWrong && messageOf(error).includes('clock'))
         throw new Violation('WHEN', `all clocks are right, but: ${messageOf(error)}`);
-      if (this.abandoned.length > 0 && messageOf(error).includes('--cluster')) return undefined;
+      if (this.abandoned.length > 0 && messageOf(error).includes('--cluster'))
+        return this.#excuse('time refused before the current line');
       // An old backup counts as damaged while it is being deleted.
-      return ignore('BACKUP_NOT_FOUND', 'BACKUP_DAMAGED')(error);
+      ignore('BACKUP_NOT_FOUND', 'BACKUP_DAMAGED')(error);
+      const isClock = messageOf(error).includes('clock');
+      return this.#excuse(
+        `time refused ${isClock ? 'for a wrong clock' : `with ${codeOf(error)}`}`,
+      );
     });
     if (restored === undefined) return false;
-    const { ids, time } = restored;
+    const { ids, time, notes } = restored;
     const wrong = this.#historyOf(ids).find((write) =>
       ids.has(write.id)
         ? Math.floor(write.sentAt) > at
         : write.at < (write.mayBeMisdated ? time : at) - (write.isDated ? 0 : LATE_RUN_MS),
     );
-    if (wrong === undefined || this.#hasOnlyWrongClock(at)) return true;
+    if (wrong === undefined) {
+      if (this.#historyOf(ids).some((write) => write.at < at && !ids.has(write.id)))
+        this.#excuse('ends early without reliable commit times');
+      return true;
+    }
+    if (
+      this.#hasOnlyWrongClock(at) &&
+      notes.some((note) => note.includes('may contain writes from after'))
+    ) {
+      this.#excuse('wrong, with a note, since all dates are');
+      return true;
+    }
     const verb = ids.has(wrong.id) ? 'has' : 'lacks';
     const text = `a restore to ${new Date(at).toISOString()} ${verb} the write at ${wrong.index}, which was acknowledged at ${new Date(wrong.at).toISOString()}`;
     throw new Violation('WHEN', text);
@@ -130,7 +155,11 @@ export class BackupPromises {
     });
   }
 
-  restore(at?: number, cluster?: string): Promise<Restored> {
+  #excuse(exception: string): undefined {
+    this.excused.set(exception, (this.excused.get(exception) ?? 0) + 1);
+  }
+
+  restore(at?: RestoreTarget, cluster: string | undefined = this.selectedLine): Promise<Restored> {
     const { bucket, tools, schedule } = this.#setting;
     return tools.restore(bucket.objects, schedule.encryptionKey, at, cluster);
   }
@@ -152,12 +181,17 @@ export class BackupPromises {
     if (version === bucket.version) return;
     this.restores++;
     const restored = await this.#restoreNewest().catch((error) => {
-      if (before === undefined) return undefined;
+      if (before === undefined)
+        return this.#excuse('refused before the first backup, or after vandalism');
       // If somebody has deleted the last log file, only the next one reveals the gap. The remedy must then lose nothing.
       const [, folder = '', at = ''] = GAP_REMEDY.exec(messageOf(error)) ?? [];
-      if (this.damaged.get(folder)?.startsWith('log-')) return this.restore(Date.parse(at));
+      if (this.damaged.get(folder)?.startsWith('log-')) {
+        this.#excuse('refused after a deleted log file');
+        return this.restore(targetOf(at));
+      }
       throw new Violation('KEPT', `a restore is no longer possible: ${messageOf(error)}`);
     });
+    this.newest = restored?.backup;
     const ids = restored?.ids;
     if (ids !== undefined) this.#historyOf(ids);
     const lost = this.writes.find(({ id }) => before?.has(id) && !ids?.has(id));
@@ -180,7 +214,8 @@ export class BackupPromises {
         ([folder, damaged]) => folder !== backup && damaged === file,
       );
       if (!isInOtherFolder) throw error;
-      return this.restore(Date.parse(at));
+      this.#excuse('refused for damage in the previous folder');
+      return this.restore(targetOf(at));
     });
   }
 
@@ -220,4 +255,9 @@ export class BackupPromises {
     if (ageMs > LAG_MAX_MS && problem === '' && !this.damaged.has(last))
       throw new Violation('LAG', `${what}, but ${address} reports no problem`);
   }
+}
+
+/** Reads the value of `--at` or `--at-index`. */
+function targetOf(value: string): RestoreTarget {
+  return value.endsWith('Z') ? Date.parse(value) : { index: Number(value) };
 }

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { findRestorePoint } from '../../../src/backups/restore/restore-point.ts';
 import { rollForward } from '../../../src/backups/restore/roll-forward.ts';
-import { openSource } from '../../../src/backups/storage/catalogue.ts';
+import { openSource, type RestoreTarget } from '../../../src/backups/storage/catalogue.ts';
 import { decryptedPath } from '../../../src/backups/storage/encrypted-files.ts';
 import {
   must,
@@ -43,13 +43,13 @@ export class RealTools implements BackupTools {
   async restore(
     objects: ReadonlyMap<string, Uint8Array>,
     encryptionKey: string | undefined,
-    at?: number,
+    at?: RestoreTarget,
     cluster?: string,
   ): Promise<Restored> {
     const source = await openSource(this.#copy(objects), undefined, encryptionKey);
     const temporary = mkdtempSync(join(this.#root, 'restore-'));
     try {
-      const { backup, stop } = await findRestorePoint(
+      const { backup, stop, notes } = await findRestorePoint(
         { ...source, cluster },
         at,
         temporary,
@@ -64,7 +64,13 @@ export class RealTools implements BackupTools {
       }
       const restored = stop ? Object.values(await rollForward(backup, files, stop)) : files;
       const ids = new Set(restored.flatMap((path) => this.#idsIn(readFileSync(path))));
-      return { ids, time: (stop ?? backup.manifest).time, cluster: backup.manifest.cluster };
+      return {
+        ids,
+        notes,
+        backup: backup.folder.name,
+        time: (stop ?? backup.manifest).time,
+        cluster: backup.manifest.cluster,
+      };
     } finally {
       rmSync(temporary, { recursive: true });
     }

@@ -1,4 +1,9 @@
+import type { RestoreTarget } from '../../../src/backups/index.ts';
+
 export interface Restored {
+  /** Name of the backup that was used. */
+  readonly backup: string;
+  readonly notes: readonly string[];
   /** The ids in the table `t` of all databases. */
   readonly ids: ReadonlySet<number>;
   /** The time that the command reports, in ms since 1970. */
@@ -19,7 +24,7 @@ export interface BackupTools {
   restore(
     objects: ReadonlyMap<string, Uint8Array>,
     encryptionKey: string | undefined,
-    at?: number,
+    at?: RestoreTarget,
     cluster?: string,
   ): Promise<Restored>;
 }

@@ -144,4 +144,122 @@ export const backups = [
     patches: [[RETENTION, 'for (const step of steps)', 'for (const step of steps.reverse())']],
     directed: ['backups/schedule/retention.test.ts', 'the copy of a deleted database goes'],
   },
+  {
+    name: 'backups-choose-an-earlier-log-by-its-date',
+    rule: 'SAVED',
+    patches: [['backups/restore/proven-log.ts', 'hasProof || isTrusted', 'hasProof && isTrusted']],
+    directed: ['backups/restore/proven-log.test.ts', 'entries decide'],
+  },
+  {
+    name: 'backups-ignore-an-unrecorded-one',
+    rule: 'NEWEST',
+    patches: [[TASK, ' || this.#newest.toReplace === name', '']],
+    directed: [SIMULATED, 'died before recording'],
+  },
+  {
+    name: 'backups-let-an-idle-line-look-abandoned',
+    rule: 'LINE',
+    patches: [['backups/schedule/newest-watch.ts', 'if (mustGrow) await', 'if (false) await']],
+    directed: [SIMULATED, 'a started copy'],
+  },
+  {
+    name: 'backups-count-each-change-of-the-clock',
+    rule: 'KEPT',
+    patches: [[TASK, 'isCausedByClock(period, earlier)', 'isCausedByClock(period, [])']],
+    directed: [SIMULATED, 'the days that retention keeps'],
+  },
+  {
+    name: 'backups-stop-without-the-last-writes',
+    rule: 'FINAL',
+    patches: [['backups/schedule/final-archive.ts', 'recorded, status.applied)', 'recorded, 0)']],
+    directed: [SIMULATED, 'runs only briefly'],
+  },
+  {
+    name: 'backups-forget-a-recovery',
+    rule: 'LINE',
+    patches: [
+      ['backups/schedule/history-check.ts', 'recoveredAt ?? this.#recoveredAt', 'recoveredAt ?? 0'],
+    ],
+    directed: ['backups/schedule/history-check.test.ts', 'a recovery is remembered'],
+  },
+  {
+    name: 'backups-forget-a-staged-log-file',
+    rule: 'LINE',
+    patches: [[SUPERVISOR, 'staged.last > manifest.index', 'staged.last < 0']],
+    directed: ['backups/schedule/log-supervisor.test.ts', 'published with its backup'],
+  },
+  {
+    name: 'backups-blame-the-destination-during-a-check',
+    rule: 'INTACT',
+    patches: [[SUPERVISOR, 'this.#checked === this.#newest', 'this.#checked !== null']],
+    directed: ['backups/schedule/log-supervisor.test.ts', 'not called slow'],
+  },
+  {
+    name: 'backups-remove-a-later-one-with-an-earlier-date',
+    rule: 'KEPT',
+    patches: [
+      [
+        RETENTION,
+        'own.slice(0, own.indexOf(replacement))',
+        'own.filter(({ index, time }) => index < newest.index || time < newest.time)',
+      ],
+    ],
+    directed: ['backups/storage/catalogue.test.ts', 'always including the new one'],
+  },
+  {
+    name: 'backups-need-the-previous-manifest',
+    rule: 'SAVED',
+    patches: [
+      [
+        'backups/restore/restore-point.ts',
+        "load(previous).catch(ignore('BACKUP_DAMAGED'))",
+        'load(previous)',
+      ],
+    ],
+    directed: ['backups/restore/restore-point.test.ts', 'previous manifest is damaged'],
+  },
+  {
+    name: 'backups-trust-the-date-of-a-late-file',
+    rule: 'WHEN',
+    patches: [
+      [
+        'backups/restore/commit-time-cut.ts',
+        '? 0 : earliestTime(last.run)',
+        '? included.time : earliestTime(last.run)',
+      ],
+    ],
+    directed: ['backups/restore/commit-time-cut.test.ts', 'archived late does not pass'],
+  },
+  {
+    name: 'backups-trust-a-file-dated-across-a-clock-change',
+    rule: 'WHEN',
+    patches: [
+      [
+        'backups/restore/commit-time-cut.ts',
+        '? 0 : earliestTime(last.run)',
+        '? earliestTime(last.run) : 0',
+      ],
+    ],
+    directed: ['backups/restore/commit-time-cut.test.ts', 'corrected during the delay'],
+  },
+  {
+    name: 'backups-skip-an-earlier-log-with-old-dates',
+    rule: 'SAVED',
+    patches: [
+      [
+        'backups/storage/log-files.ts',
+        '...own, ...earlier',
+        '...own, ...earlier.filter(({ time }) => time >= manifest.time - 10_000)',
+      ],
+    ],
+    directed: [SIMULATED, 'the log goes on in an earlier folder'],
+  },
+  {
+    name: 'backups-restore-later-writes-without-a-note',
+    rule: 'WHEN',
+    patches: [
+      ['backups/restore/undated-log-point.ts', 'may contain writes from after', 'may end before'],
+    ],
+    directed: [SIMULATED, 'all dates are from a slow clock'],
+  },
 ];

@@ -1,5 +1,3 @@
-import { promisify } from 'node:util';
-import { gunzip } from 'node:zlib';
 import {
   type ArchiveEnd,
   type ArchiveReport,
@@ -8,13 +6,11 @@ import {
   QuorateError,
 } from '../../common/base/index.ts';
 import { unlessAborted } from '../../common/platform/index.ts';
-import { readRuns } from '../../core/offline/index.ts';
-import { bytesOf } from '../schedule/file-content.ts';
 import { chooseBackup, foldersOfCluster, missingFile, openSource } from '../storage/catalogue.ts';
-import { decryptedBytes } from '../storage/encrypted-files.ts';
-import { type LogFile, logOf } from '../storage/log-files.ts';
-import { type BackupStorage, readManifest, type StorageOptions } from '../storage/storage.ts';
+import { hostReader, readLogFile } from '../storage/log-entries.ts';
+import { readManifest, type StorageOptions } from '../storage/storage.ts';
 import { chooseCluster } from './choose-cluster.ts';
+import { provenLogOf } from './proven-log.ts';
 
 /**
  * Finds out how far a restore from a destination would reach, for the choice between a restore and a recovery.
@@ -45,23 +41,13 @@ async function endOf(
   const manifest = await readManifest(storage, name, signal);
   const missing = missingFile(must(folders.find((folder) => folder.name === name)), manifest);
   if (missing !== undefined) throw new QuorateError('BACKUP_DAMAGED', `${name} ${missing}`);
-  const file = logOf(foldersOfCluster(folders, manifest.cluster), manifest).chain.at(-1);
+  const reader = hostReader(storage);
+  const line = foldersOfCluster(folders, manifest.cluster);
+  const file = (await provenLogOf(reader, line, manifest, signal)).chain.at(-1);
   const { index, time, keyId } = manifest;
   const backup = { cluster: manifest.cluster, isEncrypted: keyId !== undefined };
   if (file === undefined || file.last < index) return { ...backup, index, time };
-  const term = await lastTermIn(storage, file, signal).catch(() => undefined);
+  const content = await readLogFile(reader, file, signal).catch(() => undefined);
+  const term = content?.entries.get(file.last)?.term;
   return { ...backup, index: file.last, term, time: file.time };
-}
-
-/** Returns undefined without the file's key. Throws if the file cannot be read. */
-async function lastTermIn(
-  storage: BackupStorage,
-  { folder, name, last }: LogFile,
-  signal: AbortSignal,
-): Promise<number | undefined> {
-  const stored = await bytesOf(storage.read(folder, name, signal));
-  const packed = decryptedBytes(stored, storage.encryptionKey);
-  if (packed === undefined) return undefined;
-  const run = [...readRuns(await promisify(gunzip)(packed))].at(-1);
-  return run?.entries[last - run.first]?.term;
 }

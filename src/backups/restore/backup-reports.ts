@@ -1,7 +1,11 @@
 import type { Cluster } from '../../client/public.ts';
-import { type BackupReport, CLAIMS_DATABASE } from '../../common/base/index.ts';
+import {
+  type BackupReport,
+  CLAIMS_DATABASE,
+  newestBackup,
+  parseBackupName,
+} from '../../common/base/index.ts';
 import { checkAborted, sleep, systemClock } from '../../common/platform/index.ts';
-import { parseBackupName } from '../storage/manifest.ts';
 import type { ClusterChoice } from './choose-cluster.ts';
 
 const STATUS_MS = 5_000;
@@ -37,7 +41,7 @@ export async function clusterBackups(
     .filter(({ databases }) => databases.some((name) => name !== CLAIMS_DATABASE))
     .flatMap(({ backup }) => backup?.history ?? []);
   const isComparing = histories.length > 0 && histories.every((each) => each === 'pending');
-  const newest = reports.reduce((best, { last }) => (last > best ? last : best), '');
+  const newest = newestBackup(reports.map(({ last }) => last));
   return { reports, newest, name: parseBackupName(newest)?.cluster, isComparing };
 }
 

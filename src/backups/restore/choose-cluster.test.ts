@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { parseBackupName } from '../../common/base/index.ts';
 import { chooseBackup } from '../storage/catalogue.ts';
-import { backupName, MANIFEST, manifestText, parseBackupName } from '../storage/manifest.ts';
+import { backupName, MANIFEST, manifestText } from '../storage/manifest.ts';
 import type { BackupFolder, BackupStorage } from '../storage/storage.ts';
 import { type ClusterChoice, chooseCluster } from './choose-cluster.ts';
 

@@ -1,4 +1,5 @@
-import { namesText, QuorateError } from '../../common/base/index.ts';
+import { namesText, parseBackupName, parseLine, QuorateError } from '../../common/base/index.ts';
+import { liveParentsOf } from '../storage/branches.ts';
 import {
   type BackupSource,
   clustersIn,
@@ -6,12 +7,17 @@ import {
   isMadeBy,
   type RestoreTarget,
 } from '../storage/catalogue.ts';
-import { linesBefore, linesOf, parseLine, selectorOf } from '../storage/lines.ts';
-import { MANIFEST, parseBackupName } from '../storage/manifest.ts';
+import { linesBefore, linesOf, selectorOf } from '../storage/lines.ts';
+import { hostReader } from '../storage/log-entries.ts';
+import { logFilesIn } from '../storage/log-files.ts';
+import { MANIFEST } from '../storage/manifest.ts';
 import { type BackupFolder, readManifest } from '../storage/storage.ts';
 
 const REVERTED =
   'the backups have several lines, because the cluster was reverted to an earlier state or could not rule that out';
+
+const FORKED =
+  'the backups have several lines that may all be in use, because a copy of the cluster was started with the same backup destination';
 
 /** Which cluster's backups a restore takes, if the destination has those of several. */
 export interface ClusterChoice {
@@ -70,12 +76,16 @@ export async function chooseCluster(
   const isLineSelected = cluster !== undefined && cluster !== origin;
   const chosen = isLineSelected ? lines.find((line) => selectorOf(line) === cluster) : lines.at(-1);
   if (chosen === undefined) throw await refusal(`${from} has no backup of the cluster ${cluster}`);
+  const newestLine = lines[lines.length - 1];
+  const live = (await liveParentsOf(hostReader(source.storage), all, newestLine, signal)) ?? [];
+  if (!isLineSelected && live.length > 0 && chosen !== ownCluster) throw await refusal(FORKED);
   if (!isLineSelected && !reachesBack(chosen) && lines.some(reachesBack))
     throw await refusal(`${REVERTED}, and the current line begins after the requested point`);
   if (!isLineSelected && linesBefore(lines, chosen).some((line) => line === ownCluster))
     throw await refusal(`${REVERTED}, and the running cluster is not on the newest line`);
   const isAbandoned =
-    chosen !== lines.at(-1) || (source.isReverted === true && chosen === ownCluster);
+    ![...live, newestLine].includes(chosen) ||
+    (source.isReverted === true && chosen === ownCluster);
   if (isAbandoned && !isLineSelected && !source.isOne) {
     throw new QuorateError(
       'BACKUP_NOT_FOUND',
@@ -86,7 +96,7 @@ export async function chooseCluster(
   return {
     folders,
     isAbandoned,
-    notes: [...clusterNotes(source, clusters, origin), ...lineNotes(lines, chosen)],
+    notes: [...clusterNotes(source, clusters, origin), ...lineNotes(lines, live, chosen)],
   };
 }
 
@@ -106,13 +116,15 @@ function clusterNotes(
   return [`these are the backups of another cluster (${chosen}), not of this one (${ownCluster})`];
 }
 
-function lineNotes(lines: readonly string[], chosen: string): string[] {
+function lineNotes(lines: readonly string[], live: readonly string[], chosen: string): string[] {
   const others = lines
     .filter((line) => line !== chosen)
     .map((line) => `--cluster ${selectorOf(line)}`);
   if (others.length === 0) return [];
+  const advice = `for another one, pass ${others.join(' or ')}`;
+  if (live.length > 0) return [`${FORKED}. This restore uses ${selectorOf(chosen)}; ${advice}`];
   const which = chosen === lines.at(-1) ? 'the current line' : 'an ABANDONED line';
-  return [`${REVERTED}. This restore uses ${which}; for another one, pass ${others.join(' or ')}`];
+  return [`${REVERTED}. This restore uses ${which}; ${advice}`];
 }
 
 function clusterOf({ name }: BackupFolder): string | undefined {
@@ -126,7 +138,7 @@ async function describe(
   cluster: string,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const own = foldersOfCluster(backups, cluster).sort((one, other) => one.index - other.index);
+  const own = foldersOfCluster(backups, cluster);
   const [oldest, newest] = [own[0], own[own.length - 1]];
   const [first, last] = [oldest, newest].map(({ time }) => new Date(time).toISOString());
   const period =
@@ -140,5 +152,12 @@ async function describe(
     () => 'cannot be read',
   );
   const hasLines = linesOf(clustersIn(backups), cluster).length > 1;
-  return `  --cluster ${hasLines ? selectorOf(cluster) : cluster}${cluster === ownCluster ? ' (this cluster)' : ''}: ${period}; the newest ${content}`;
+  const end = logFilesIn(newest)
+    .toSorted((one, other) => one.last - other.last)
+    .at(-1);
+  const log =
+    hasLines && end
+      ? `; its log ends at entry ${end.last} (${new Date(end.time).toISOString()})`
+      : '';
+  return `  --cluster ${hasLines ? selectorOf(cluster) : cluster}${cluster === ownCluster ? ' (this cluster)' : ''}: ${period}; the newest ${content}${log}`;
 }

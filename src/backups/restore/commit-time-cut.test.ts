@@ -83,7 +83,8 @@ test('a restore has exactly the writes committed by its time, whenever they were
       const writes = all
         .toSorted((one, other) => one - other)
         .map((time): Write => (time < outage ? [time, time + ahead] : [time, 900, 0]));
-      expect(await archive(writes, n)(at)).toEqual([all.filter((time) => time <= at).length]);
+      const stopAt = archive(writes, n, { all: { commitMs: 1_000 } });
+      expect(await stopAt(at)).toEqual([all.filter((time) => time <= at).length]);
     }),
   );
 });
@@ -135,7 +136,11 @@ test('without a log, an old backup does not stand in for one whose date is in do
   const stopAt = archive([], 1, { others: AFTER_A_FAST_CLOCK, all });
   await expect(stopAt(50)).rejects.toThrow(/--at \S+00:40.000Z.*--at \S+00:01.000Z$/);
   expect(await stopAt(40)).toEqual([undefined, expect.stringContaining('000040Z-2-one')]);
-  const first = [undefined, expect.stringContaining('000001Z-0-one')];
+  const first = [
+    undefined,
+    expect.stringContaining('000001Z-0-one'),
+    expect.stringContaining('no commit time'),
+  ];
   expect(await stopAt(1)).toEqual(first);
   // By its date, this backup is no closer to the requested time than the first.
   const others = [{ time: 0, index: 1, commitMs: 60_000 }];

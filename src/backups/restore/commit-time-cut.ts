@@ -1,12 +1,12 @@
 import { codeOf, ignore, QuorateError } from '../../common/base/index.ts';
 import { commitTimeOf } from '../../common/wire/index.ts';
 import { LATE_RUN_MS, type LogRun } from '../../core/offline/index.ts';
+import { isWriteTo } from '../storage/log-entries.ts';
 import type { Manifest } from '../storage/manifest.ts';
 import {
   CLOCK_SKEW_MS,
   checkNotSetBack,
   isoOf,
-  isWriteTo,
   type LoggedBackup,
   type LogPoint,
   runsAfter,

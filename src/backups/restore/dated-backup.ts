@@ -5,12 +5,12 @@ import {
   foldersOfCluster,
   type NamedFolder,
 } from '../storage/catalogue.ts';
-import { logFilesIn, logOf } from '../storage/log-files.ts';
+import { logFilesIn } from '../storage/log-files.ts';
 import { backupName, MANIFEST, type Manifest } from '../storage/manifest.ts';
 import type { BackupFolder } from '../storage/storage.ts';
 import type { ChosenSource } from './choose-cluster.ts';
 import { lastArchivedBy } from './commit-time-cut.ts';
-import { CLOCK_SKEW_MS, isoOf, type LoggedBackup } from './read-log.ts';
+import { CLOCK_SKEW_MS, isoOf, type LoggedBackup, optionsFor } from './read-log.ts';
 
 /**
  * Selects the last backup that is known to be from before the time `at` (WHEN). Its name alone does not show that,
@@ -28,9 +28,10 @@ export async function chooseBackupBefore(
   let closest: Manifest | undefined;
   for (;;) {
     const chosen = chooseBackup(folders, from, at, misdated);
-    const { manifest } = await load(chosen.name);
+    const backup = await load(chosen.name);
+    const { manifest } = backup;
     const line = foldersOfCluster(folders, manifest.cluster);
-    if (isFromBefore(manifest, line, at)) {
+    if (isFromBefore(backup, line, at)) {
       // The later date may be right, if a clock was ahead before. Without a log, all writes in between would be missing.
       if (
         manifest.logAfter === undefined &&
@@ -65,11 +66,17 @@ async function indexAdvice(backup: LoggedBackup, at: number): Promise<string> {
 }
 
 function doubtAbout(manifest: Manifest): string {
-  return `The backup ${backupName(manifest)} has writes with a later time than its own, because a host's clock was wrong. To restore the state of that backup, use --at ${isoOf(manifest.time)}`;
+  const { index, time, logAfter } = manifest;
+  const options =
+    logAfter === undefined ? `--at ${isoOf(time)}` : optionsFor({ last: index, time });
+  return `The backup ${backupName(manifest)} has writes with a later time than its own, because a host's clock was wrong. To restore the state of that backup, use ${options}`;
 }
 
-function isFromBefore(manifest: Manifest, line: readonly NamedFolder[], at: number): boolean {
-  const { chain } = logOf(line, manifest);
+function isFromBefore(
+  { manifest, chain }: LoggedBackup,
+  line: readonly NamedFolder[],
+  at: number,
+): boolean {
   // Messages recommend the times of backups and log files.
   if (at === manifest.time || chain.some(({ time }) => time === at)) return true;
   const newest = newestTimeBefore(manifest, line, at);

@@ -2,7 +2,7 @@ import { must, QuorateError } from '../../common/base/index.ts';
 import type { RestoreTarget } from '../storage/catalogue.ts';
 import { cutByCommitTime } from './commit-time-cut.ts';
 import { type LoggedBackup, type LogPoint, runsAfter, timeOfEntry } from './read-log.ts';
-import { UNDATED_NOTE, undatedLogPoint } from './undated-log-point.ts';
+import { UNDATED_BACKUP_NOTE, UNDATED_NOTE, undatedLogPoint } from './undated-log-point.ts';
 
 /** Where a restore stops, and what the user should know about that choice. */
 export interface LogStop extends LogPoint {
@@ -31,7 +31,10 @@ export async function logPointAt(
     isWanted,
   );
   const stop = isExact ? included : await undatedLogPoint(backup, at, isWanted, included, limit);
-  return { ...stop, notes: [note ?? [], hasUndated ? UNDATED_NOTE : []].flat() };
+  const notes = note === undefined ? [] : [note];
+  if (hasUndated) notes.push(UNDATED_NOTE);
+  else if (!isExact && manifest.commitMs === undefined) notes.push(UNDATED_BACKUP_NOTE);
+  return { ...stop, notes };
 }
 
 async function pointOfEntry(backup: LoggedBackup, index: number): Promise<LogPoint> {

@@ -2,14 +2,8 @@ import { readFile, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 import { gunzip } from 'node:zlib';
-import {
-  CLAIMS_DATABASE,
-  type Entry,
-  ignore,
-  messageOf,
-  QuorateError,
-} from '../../common/base/index.ts';
-import { commitTimeOf, outlineOf } from '../../common/wire/index.ts';
+import { ignore, messageOf, QuorateError } from '../../common/base/index.ts';
+import { commitTimeOf } from '../../common/wire/index.ts';
 import { type LogRun, readRuns } from '../../core/offline/index.ts';
 import { decryptedPath } from '../storage/encrypted-files.ts';
 import { followGrowth, type LogFile, type StoredLog } from '../storage/log-files.ts';
@@ -114,11 +108,6 @@ export async function lastKnownTime(backup: LoggedBackup, stop: LogPoint): Promi
   return manifest.time;
 }
 
-export function isWriteTo({ type, data }: Entry, isWanted: (name: string) => boolean): boolean {
-  const database = type === 'command' ? outlineOf(data)?.database : undefined;
-  return database !== undefined && database !== CLAIMS_DATABASE && isWanted(database);
-}
-
 /** Refuses to end among writes that a clock has dated before earlier ones, since they may be from after `at`. */
 export async function checkNotSetBack(
   backup: LoggedBackup,
@@ -143,6 +132,11 @@ export function setBack(at: number, before: number, last: number): QuorateError 
   );
 }
 
+/** Returns the options that restore up to a point. The index comes first, because no wrong clock can change its meaning. */
+export function optionsFor({ last, time }: LogPoint): string {
+  return `--at-index ${last} or --at ${isoOf(time)}`;
+}
+
 export function isoOf(time: number): string {
   return new Date(time).toISOString();
 }
@@ -165,11 +159,11 @@ export function damaged(
   { folder, manifest }: LoggedBackup,
   what: string,
   done: LogPoint,
-  latest = `time that can be restored is --at ${isoOf(done.time)}`,
+  latest: string = optionsFor(done),
 ): QuorateError {
   const remedy =
     done.last < manifest.index
       ? 'To restore the backup without its archived log, pass the path of its folder and omit --at'
-      : `The latest ${latest}`;
+      : `The latest state that can be restored is ${latest}`;
   return new QuorateError('BACKUP_DAMAGED', `${folder.name}: ${what}. ${remedy}`);
 }

@@ -1,16 +1,22 @@
 import { dirname, relative, resolve, sep } from 'node:path';
-import { codeOf, matchesDatabase, messageOf, QuorateError } from '../../common/base/index.ts';
+import {
+  codeOf,
+  matchesDatabase,
+  messageOf,
+  parseBackupName,
+  QuorateError,
+} from '../../common/base/index.ts';
 import { inParallel } from '../../common/platform/index.ts';
 import { checkFiles } from '../files/check-files.ts';
 import { openDatabaseFile } from '../files/database-file.ts';
 import type { RestoreOptions, RestoreResult, S3Options } from '../options.ts';
 import { type LostFiles, openSource, type RestoreTarget } from '../storage/catalogue.ts';
 import { decryptedPath, isEncryptedBackup, openBackupFile } from '../storage/encrypted-files.ts';
-import { MANIFEST, parseBackupName } from '../storage/manifest.ts';
+import { MANIFEST } from '../storage/manifest.ts';
 import { temporaryFailure } from '../storage/temporary-directory.ts';
 import type { ChosenSource } from './choose-cluster.ts';
 import { fillNewDirectory } from './new-directory.ts';
-import { isoOf, type LoggedBackup } from './read-log.ts';
+import { isoOf, type LoggedBackup, optionsFor } from './read-log.ts';
 import { restoreDatabases } from './restore-databases.ts';
 import { findRestorePoint, type RestorePoint } from './restore-point.ts';
 import { rollForward } from './roll-forward.ts';
@@ -194,10 +200,12 @@ function checkReached({ manifest, chain, isAbandoned }: LoggedBackup, at: number
   // A backup made with `--backup-log off` never gets a log, and a note says so.
   if (at <= end || manifest.logAfter === undefined) return;
   const [last, wanted] = [end, at].map(isoOf);
+  const index = chain.at(-1)?.last ?? manifest.logAfter;
+  const latest = index < manifest.index ? `--at ${last}` : optionsFor({ last: index, time: end });
   if (isAbandoned) {
     throw new QuorateError(
       'BACKUP_NOT_FOUND',
-      `this line of backups was abandoned, and ends before ${wanted}. To restore its last state, use --at ${last}`,
+      `this line of backups was abandoned, and ends before ${wanted}. To restore its last state, use ${latest}`,
     );
   }
   const gap = `last change in the backups is from ${last}, so writes between then and ${wanted} may be missing`;
@@ -207,7 +215,7 @@ function checkReached({ manifest, chain, isAbandoned }: LoggedBackup, at: number
       : `the ${gap}. Check the time and its time zone, and whether quorate status reports a backup problem`;
   throw new QuorateError(
     'BACKUP_NOT_FOUND',
-    `${advice}. If nothing was written since, --at ${last} restores the latest state, including that last change. To undo that change, choose a time before it was made, usually one second earlier`,
+    `${advice}. If nothing was written since, ${latest} restores the latest state, including that last change. To undo that change, choose a time before it was made, usually one second earlier`,
   );
 }
 

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest';
 import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 import { term } from '../../common/base/index.ts';
 import { encodeRun } from '../../core/log/index.ts';
-import { openSource } from '../storage/catalogue.ts';
+import { openSource, type RestoreTarget } from '../storage/catalogue.ts';
 import { logFileName } from '../storage/log-files.ts';
 import { backupName, MANIFEST, type Manifest, manifestText } from '../storage/manifest.ts';
 import { DamagedFiles, findRestorePoint } from './restore-point.ts';
@@ -34,7 +34,7 @@ test('a restore warns if the log of the newest backup is missing or left out', a
     const log = 'log-2-9-1970-01-01T000007.000Z.gz';
     const named = await notesOf({ ...common, time: 3_000, logAfter: 1 }, log);
     expect(named).toEqual([
-      expect.stringMatching(/was not applied.* with --at 1970-01-01T00:00:07.000Z \S+-2-one$/),
+      expect.stringMatching(/was not applied.* with --at-index 9 \S+-2-one$/),
     ]);
   } finally {
     rmSync(root, { recursive: true, force: true });
@@ -68,14 +68,16 @@ test('a gap begins at the last recorded time, and the writes archived after that
   ];
   const file = logFileName({ first: 3, last: 4, time: 60_000 });
   writeFileSync(join(folder, file), Buffer.concat(runs.map((run) => gzipSync(run))));
-  const stopAt = async (from: string, at: number) =>
+  const stopAt = async (from: string, at: RestoreTarget) =>
     (await findRestorePoint(await openSource(from, undefined), at, root, undefined)).stop?.last;
 
   for (const at of [30_000, 60_000, 70_000])
     await expect(stopAt(root, at)).rejects.toThrow(
-      `can be restored is --at 1970-01-01T00:00:05.000Z. Some later writes were archived without their times. To restore with those too, use --at 1970-01-01T00:01:00.000Z ${folder}`,
+      /--at-index 4\. .*can be restored is --at 1970-01-01T00:00:05.000Z$/,
     );
   expect(await stopAt(root, 5_000)).toBe(3);
+  expect(await stopAt(root, { index: 4 })).toBe(4);
+  // Earlier releases have advised this.
   expect(await stopAt(folder, 60_000)).toBe(4);
 });
 

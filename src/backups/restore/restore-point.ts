@@ -7,12 +7,14 @@ import {
   missingFiles,
   type RestoreTarget,
 } from '../storage/catalogue.ts';
-import { logOf } from '../storage/log-files.ts';
+import { hostReader } from '../storage/log-entries.ts';
 import { readManifest } from '../storage/storage.ts';
 import { type ChosenSource, chooseCluster } from './choose-cluster.ts';
 import { chooseBackupBefore } from './dated-backup.ts';
 import { type LogStop, logPointAt } from './log-point.ts';
+import { type ProvenLog, provenLogOf } from './proven-log.ts';
 import { isoOf, type LoggedBackup, type LogPoint, lastKnownTime } from './read-log.ts';
+import { UNDATED_BACKUP_NOTE } from './undated-log-point.ts';
 
 /** What a restore uses: a backup, and how far to apply the Raft log that is stored with it. */
 export interface RestorePoint {
@@ -59,23 +61,24 @@ export async function findRestorePoint(
 ): Promise<RestorePoint> {
   const { from, storage } = source;
   const { folders, isAbandoned, notes: ofCluster } = await chooseCluster(source, at, signal);
-  const load = async (wanted: string): Promise<LoggedBackup> => {
+  const load = async (wanted: string): Promise<LoggedBackup & ProvenLog> => {
     const whole = await readManifest(storage, wanted, signal);
     const manifest = { ...whole, databases: whole.databases.filter(({ name }) => isWanted(name)) };
     const folder = must(folders.find((each) => each.name === wanted));
     const own = foldersOfCluster(folders, manifest.cluster);
-    return { storage, folder, manifest, temporary, signal, isAbandoned, ...logOf(own, manifest) };
+    const log = await provenLogOf(hostReader(storage), own, manifest, signal);
+    return { storage, folder, manifest, temporary, signal, isAbandoned, ...log };
   };
   const chosen =
     typeof at === 'number'
       ? await chooseBackupBefore(source, folders, at, load)
       : chooseBackup(folders, from, at);
   const { name, previous, skipped } = chosen;
-  const notes = [...ofCluster, ...skipped.map((each) => `skipped: ${each}`)];
   const pathOf = (backup: string): string => `${from.replace(/\/+$/, '')}/${backup}`;
   const backup = await load(name);
+  const notes = [...ofCluster, ...skipped.map((each) => `skipped: ${each}`), ...backup.warnings];
   const gapIn = (logged: LoggedBackup): Promise<QuorateError | undefined> =>
-    gapOf(logged, chosen, at, { path: pathOf(logged.folder.name), isNamed: source.isOne });
+    gapOf(logged, chosen, at, source.isOne);
   const { folder, manifest } = backup;
   const notesWith = (stop: LogStop): string[] => [...notes, ...(stop.notes ?? [])];
 
@@ -84,7 +87,8 @@ export async function findRestorePoint(
    * can work because the log was copied without a break while the chosen backup was being made.
    */
   const earlier = async (): Promise<RestorePoint | undefined> => {
-    if (previous === undefined) return undefined;
+    // If log was left out, the previous backup may be of another history too.
+    if (previous === undefined || backup.warnings.length > 0) return undefined;
     const before = await load(previous).catch(ignore('BACKUP_DAMAGED'));
     if (before === undefined) return undefined;
     const isWhole = missingFiles(before.folder, before.manifest).size === 0;
@@ -109,7 +113,7 @@ export async function findRestorePoint(
   if (at === undefined && source.isOne) {
     const end = backup.chain.at(-1);
     if (end === undefined || end.last <= manifest.index) return alone;
-    const note = `the archived log of this backup, which reaches ${isoOf(end.time)}, was not applied. To include it, restore with ${shellCommand`--at ${isoOf(Math.max(end.time, manifest.time))} ${pathOf(name)}`}`;
+    const note = `the archived log of this backup, which reaches ${isoOf(end.time)}, was not applied. To include it, restore with ${shellCommand`--at-index ${String(end.last)} ${pathOf(name)}`}`;
     return { ...alone, notes: [...notes, note] };
   }
   const gap = await gapIn(backup);
@@ -120,19 +124,21 @@ export async function findRestorePoint(
   if (found !== undefined) return found;
   if (at === undefined && manifest.logAfter === undefined) return alone;
   const note = `${name} has no archived log, so writes after ${isoOf(manifest.time)} are not included`;
-  return { ...alone, notes: [...notes, note] };
+  const doubts =
+    typeof at === 'number' && manifest.commitMs === undefined ? [UNDATED_BACKUP_NOTE] : [];
+  return { ...alone, notes: [...notes, note, ...doubts] };
 }
 
 /**
  * Returns an error if `at` is in or after a gap in the log. The writes in the gap are unknown and not guessed. If the log
- * ends with writes whose times were not recorded, the gap may begin anywhere among them. They are restored only if the
- * user has named both the backup's `path` and the time at which they were archived.
+ * ends with writes whose times were not recorded, the gap may begin anywhere among them. A time restores them only as
+ * releases up to 0.5.0 have advised: the backup `isNamed`, and `at` is the time at which they were archived.
  */
 async function gapOf(
   backup: LoggedBackup,
   { next }: ChosenBackup,
   at: RestoreTarget | undefined,
-  { path, isNamed }: { readonly path: string; readonly isNamed: boolean },
+  isNamed: boolean,
 ): Promise<QuorateError | undefined> {
   const { folder, manifest, chain, hasGap } = backup;
   // Whether the log reaches an index is plain to see, and `logPointAt` checks it.
@@ -145,12 +151,10 @@ async function gapOf(
     (await lastKnownTime(backup, { last, time }).catch(ignore('BACKUP_DAMAGED'))) ?? end;
   if (at !== undefined && at <= known) return undefined;
   const until = next === undefined ? '' : `, and the next backup is from ${isoOf(next.time)}`;
-  const more =
-    known < end
-      ? `. Some later writes were archived without their times. To restore with those too, use ${shellCommand`--at ${isoOf(end)} ${path}`}`
-      : '';
+  const all =
+    last < manifest.index ? '' : `. To restore all writes before the gap, use --at-index ${last}`;
   return new QuorateError(
     'BACKUP_NOT_FOUND',
-    `the archived log of the backup ${folder.name} has a gap after ${isoOf(known)}${until}. The latest time before the gap that can be restored is --at ${isoOf(known)}${more}`,
+    `the archived log of the backup ${folder.name} has a gap after ${isoOf(known)}${until}${all}. The latest time before the gap that can be restored is --at ${isoOf(known)}`,
   );
 }

@@ -53,7 +53,7 @@ export async function rollForward(
         if (!(error instanceof DecodeError)) throw error;
         const what = `the archived log cannot be decoded at or after entry ${run.first}: ${error.message}`;
         // The entry may have a commit time before `done.time`, so only an index is sure to leave it out.
-        throw damaged(backup, what, done, `state that can be restored is --at-index ${done.last}`);
+        throw damaged(backup, what, done, `--at-index ${done.last}`);
       });
       previous = entries.at(-1);
       const last = done.last + entries.length;

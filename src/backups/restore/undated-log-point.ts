@@ -1,13 +1,14 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { LATE_RUN_MS } from '../../core/offline/index.ts';
+import { isWriteTo } from '../storage/log-entries.ts';
 import { steadyTimes } from '../storage/log-files.ts';
 import {
   checkNotSetBack,
   isoOf,
-  isWriteTo,
   type LoggedBackup,
   type LogPoint,
   lastKnownTime,
+  optionsFor,
   runsAfter,
   runsOf,
   untilDamage,
@@ -16,7 +17,11 @@ import {
 // Only for log format 1, whose entries have no commit time: archives of releases up to 0.1.0, and clusters that are
 // on that format. Such entries are dated by the member that archived them.
 
-export const UNDATED_NOTE: string = `this part of the archived log is in log format 1, which has no commit times. The restored state is consistent, but it may lack the writes of the last ${LATE_RUN_MS / 1_000} s before the requested time, by the clock of the member that archived them`;
+const MAY_BE_LATER =
+  'If that clock was behind, the restore may contain writes from after the requested time';
+
+export const UNDATED_BACKUP_NOTE: string = `this backup records no commit time, so it was selected by the clock of the member that took it. ${MAY_BE_LATER}`;
+export const UNDATED_NOTE: string = `this part of the archived log is in log format 1, which has no commit times. The restored state is consistent, but it may lack the writes of the last ${LATE_RUN_MS / 1_000} s before the requested time, by the clock of the member that archived them. ${MAY_BE_LATER}`;
 
 /**
  * Returns where a restore to the time `at` stops, between `included` and the index `limit`. Throws BACKUP_DAMAGED, and
@@ -66,21 +71,21 @@ async function checkNoLateWrites(
   limit: number,
 ): Promise<void> {
   let lastKnown: number | undefined;
-  let span: { readonly from: number; readonly to: number } | undefined;
+  let span: { readonly from: number; readonly to: LogPoint } | undefined;
   for await (const { first, since, time, entries } of untilDamage(runsAfter(backup, stop))) {
     if (since === undefined || first > limit) break;
     lastKnown ??= await lastKnownTime(backup, stop);
     const from = Math.max(since, lastKnown);
-    if ((span?.to ?? at) - from <= LATE_RUN_MS) break;
+    if ((span?.to.time ?? at) - from <= LATE_RUN_MS) break;
     const undated = entries.slice(0, limit + 1 - first);
     if (undated.some((entry) => isWriteTo(entry, isWanted)))
-      span = { from: span?.from ?? from, to: time };
+      span = { from: span?.from ?? from, to: { last: first + undated.length - 1, time } };
   }
   if (span === undefined) return;
-  const [from, to] = [span.from, span.to].map(isoOf);
+  const [from, to] = [span.from, span.to.time].map(isoOf);
   throw new QuorateError(
     'BACKUP_NOT_FOUND',
-    `the times of the writes between ${from} and ${to} were not recorded, because the member that archived them was restarted or cut off. To restore without these writes, use --at ${from}. To restore with all of them, use --at ${to}`,
+    `the times of the writes between ${from} and ${to} were not recorded, because the member that archived them was restarted or cut off. To restore without these writes, use ${optionsFor({ last: stop.last, time: span.from })}. To restore with all of them, use ${optionsFor(span.to)}`,
   );
 }
 

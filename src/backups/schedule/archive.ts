@@ -2,7 +2,7 @@ import { ignore } from '../../common/base/index.ts';
 import { missingFile } from '../storage/catalogue.ts';
 import { chainFrom, type LogEnd, type LogFile, logFilesIn, logOf } from '../storage/log-files.ts';
 import { MANIFEST, type Manifest } from '../storage/manifest.ts';
-import { type BackupStorage, readManifest } from '../storage/storage.ts';
+import { type BackupStorage, isPublished, readManifest } from '../storage/storage.ts';
 
 /** A backup with its archived log, as the destination has listed it. */
 export interface Archive {
@@ -50,12 +50,9 @@ export async function extendArchive(
   if (known !== undefined && newer !== undefined) {
     const last = chainFrom(logFilesIn(newer), known.first).at(-1);
     // A listing that is cut off before the manifest does not show whether the backup still exists.
-    const rest = newer.files.has(MANIFEST)
-      ? newer
-      : await storage.folder(name, signal, MANIFEST.slice(0, -1));
+    const exists = newer.files.has(MANIFEST) || (await isPublished(storage, name, signal));
     const isCurrent = last !== undefined && last.last >= Math.max(known.last, expected);
-    if (isCurrent && rest?.files.has(MANIFEST) === true)
-      return { name, manifest, last, hasGap: false };
+    if (isCurrent && exists) return { name, manifest, last, hasGap: false };
   }
   return await readArchive(storage, name, signal, manifest);
 }

@@ -4,6 +4,7 @@ import { backupName, type Manifest, timeOfBackup } from '../storage/manifest.ts'
 import type { HistoryCheck } from './history-check.ts';
 import type { LogSupervisor } from './log-supervisor.ts';
 import type { BackupContext } from './make-backup.ts';
+import type { NewestWatch } from './newest-watch.ts';
 import type { Retention } from './retention.ts';
 import { type BackupSurvey, damagedIn } from './survey.ts';
 import type { BackupVerifier } from './verifier.ts';
@@ -25,6 +26,7 @@ const REVERTED =
 interface Sources {
   readonly supervisor: LogSupervisor | undefined;
   readonly history: HistoryCheck;
+  readonly newest: NewestWatch;
   readonly retention: Retention;
   readonly survey: BackupSurvey;
   readonly verifier: BackupVerifier;
@@ -58,17 +60,26 @@ export class BackupReporter {
    */
   publish(last: string, takenAfter: number, hasMismatch: boolean): void {
     const { log, node } = this.#context;
-    const { supervisor, history, retention, survey, verifier } = this.#sources;
-    const { loggedTo, lagMs } = this.#progress(last, verifier.isDamaged || hasMismatch);
+    const { supervisor, history, newest, retention, survey, verifier } = this.#sources;
+    const { loggedTo, lagMs, archivedIndex } = this.#progress(
+      last,
+      verifier.isDamaged || hasMismatch,
+    );
     const mismatch = hasMismatch ? MISMATCH : '';
     const reverted = history.isAbandoned(last) ? REVERTED : '';
     const logProblem =
-      this.missingMount || reverted || supervisor?.problem || verifier.problem || mismatch;
+      this.missingMount ||
+      reverted ||
+      supervisor?.problem ||
+      verifier.problem ||
+      mismatch ||
+      newest.problemAfter(last);
     const report = {
       last,
       problem: this.problem || logProblem || retention.problemAfter(last) || this.#lateness(last),
       ...(loggedTo && { loggedTo: Math.floor(loggedTo) }),
       ...(lagMs !== undefined && { lagMs: Math.ceil(lagMs) }),
+      ...(archivedIndex && { archivedIndex }),
       keepsLog: supervisor !== undefined,
       history: history.stateOf(last),
       ...(takenAfter > 0 && { takenAfter }),
@@ -83,9 +94,12 @@ export class BackupReporter {
   }
 
   /** How far writes are saved. A damaged backup vouches for none, so the lag then counts from when it was made. */
-  #progress(last: string, isDamaged: boolean): Pick<BackupReport, 'loggedTo' | 'lagMs'> {
-    const { archivedUntil, lagMs } = this.#sources.supervisor ?? {};
-    if (!isDamaged) return { loggedTo: archivedUntil, lagMs };
+  #progress(
+    last: string,
+    isDamaged: boolean,
+  ): Pick<BackupReport, 'loggedTo' | 'lagMs' | 'archivedIndex'> {
+    const { archivedUntil, lagMs, confirmedIndex } = this.#sources.supervisor ?? {};
+    if (!isDamaged) return { loggedTo: archivedUntil, lagMs, archivedIndex: confirmedIndex };
     const ageMs = this.#clock.wallMs() - timeOfBackup(last);
     return { lagMs: lagMs === undefined ? undefined : Math.max(lagMs, ageMs) };
   }

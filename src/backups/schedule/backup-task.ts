@@ -10,22 +10,24 @@ import {
 } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
-import { foldersOfCluster, missingFile } from '../storage/catalogue.ts';
+import { branchFor } from '../storage/branches.ts';
 import { keyIdsOf } from '../storage/encrypted-files.ts';
-import {
-  backupName,
-  MANIFEST,
-  type Manifest,
-  parseBackupName,
-  timeOfBackup,
-} from '../storage/manifest.ts';
-import { type BackupFolder, findManifest, readManifest } from '../storage/storage.ts';
+import { backupName, type Manifest, timeOfBackup } from '../storage/manifest.ts';
+import { findManifest } from '../storage/storage.ts';
 import { BackupReporter } from './backup-reporter.ts';
 import { type Claim, type ClaimResult, Claims, extraPeriod, type LastBackup } from './claims.ts';
+import { canAdopt, isCausedByClock, manifestsOf } from './earlier-backups.ts';
 import { type ChosenLine, HistoryCheck } from './history-check.ts';
 import { LogSupervisor } from './log-supervisor.ts';
-import { type BackupContext, makeBackup, savedDatabases, stagingKey } from './make-backup.ts';
+import {
+  type BackupContext,
+  hasData,
+  makeBackup,
+  savedDatabases,
+  stagingKey,
+} from './make-backup.ts';
 import { MountCheck } from './mount-check.ts';
+import { NewestWatch } from './newest-watch.ts';
 import { Retention, removeUnfinished } from './retention.ts';
 import { BackupSurvey } from './survey.ts';
 import { BackupVerifier } from './verifier.ts';
@@ -85,6 +87,7 @@ export class BackupTask {
   readonly #claims: Claims;
   readonly #log: LogSupervisor | undefined;
   readonly #history: HistoryCheck;
+  readonly #newest: NewestWatch;
   readonly #mount: MountCheck;
   readonly #retention: Retention;
   readonly #survey: BackupSurvey;
@@ -126,6 +129,7 @@ export class BackupTask {
     const { readLog, recordArchived } = node;
     const log = { storage, platform, readLog, recordArchived, judgeLineOf, archivedElsewhereUntil };
     this.#log = schedule.log === false ? undefined : new LogSupervisor(log);
+    this.#newest = new NewestWatch(options, this.#claims, this.#history);
     this.#mount = new MountCheck(storage, this.#claims);
     this.#retention = new Retention(options);
     this.#survey = new BackupSurvey(storage, platform.clock);
@@ -133,6 +137,7 @@ export class BackupTask {
     this.#reporter = new BackupReporter(options, {
       supervisor: this.#log,
       history: this.#history,
+      newest: this.#newest,
       retention: this.#retention,
       survey: this.#survey,
       verifier: this.#verifier,
@@ -143,6 +148,7 @@ export class BackupTask {
     void this.#repeat(HEARTBEAT_MS, () => this.#heartbeat());
     void this.#repeat(WATCH_MS, (signal) => this.#watchLog(signal));
     void this.#repeat(WATCH_MS, (signal) => this.#verify(signal));
+    void this.#repeat(WATCH_MS, (signal) => this.#watchNewest(signal));
     void this.#checkHistoryOnce();
     this.#running = this.#run();
   }
@@ -337,6 +343,16 @@ export class BackupTask {
     this.#publishReport();
   }
 
+  async #watchNewest(signal: AbortSignal): Promise<void> {
+    if (this.#last === undefined || !this.#hasAnything) return;
+    await this.#newest.check(this.#last.name, this.#isWriter, signal);
+  }
+
+  /** Whether this member has made the newest backup, or archives its log. */
+  get #isWriter(): boolean {
+    return this.#isLastOurs || this.#log?.isArchiving === true;
+  }
+
   /** Looks for a revert right after the start, since restores wait for that, and without a log no supervisor does it. */
   async #checkHistoryOnce(): Promise<void> {
     const { signal } = this.#abort;
@@ -356,8 +372,7 @@ export class BackupTask {
   /** Only the members that write a backup read it back, since the others may not see the same disk. */
   async #verify(signal: AbortSignal): Promise<void> {
     const verifier = this.#verifier;
-    const isDue = (): boolean =>
-      verifier.isDue && (this.#isLastOurs || this.#log?.isArchiving === true || verifier.hasDoubts);
+    const isDue = (): boolean => verifier.isDue && (this.#isWriter || verifier.hasDoubts);
     // A spare could not replace a damaged backup.
     if (!isDue() || this.#status === undefined || !hasData(this.#status)) return;
     // Files are also missing if a newer backup has displaced this one, or if their disk is not mounted.
@@ -367,9 +382,10 @@ export class BackupTask {
     this.#publishReport();
   }
 
-  /** Name of the newest backup if it is damaged or its log cannot be continued, so that an extra one is needed. */
+  /** Name of the recorded backup if it is damaged or not the newest, or its log cannot be continued. */
   get #toReplace(): string | undefined {
-    if (this.#history.isAbandoned(this.#lastName)) return this.#lastName;
+    const name = this.#lastName;
+    if (this.#history.isAbandoned(name) || this.#newest.toReplace === name) return name;
     return this.#verifier.toReplace ?? this.#log?.lostIn;
   }
 
@@ -446,7 +462,7 @@ export class BackupTask {
   }
 
   async #make(taken: ClaimResult, isExtra: boolean, closing: AbortSignal): Promise<number> {
-    const { period, claim, last } = taken;
+    const { period, last } = taken;
     const { storage } = this.#options;
     const lost = new AbortController();
     const signal = AbortSignal.any([closing, lost.signal]);
@@ -458,9 +474,14 @@ export class BackupTask {
       const missing = await this.#mount.check(last, signal);
       if (missing !== '') throw new QuorateError('FILE_FAILED', missing);
       line = await this.#history.chooseLine(taken, signal);
-      const { cluster, folders, isContinued } = line;
-      const earlier =
-        claim.beat > 0 && isContinued ? await this.#find(folders, taken, signal) : undefined;
+      const { cluster, folders } = line;
+      const earlier = await manifestsOf(this.#options, line, signal);
+      const newest = earlier.at(-1);
+      // A period that is due gets a backup of its own, which then is the newest.
+      const isAdopted =
+        newest !== undefined &&
+        (isExtra || newest.period === period) &&
+        (await canAdopt(this.#options, line, newest, last?.name ?? '', signal));
       // If this fails, the removal of old backups tries again, and reports it.
       await removeUnfinished(storage, folders, cluster, signal).catch(() => undefined);
       const confirm = async (): Promise<void> => {
@@ -470,11 +491,12 @@ export class BackupTask {
       const job = {
         ...taken,
         cluster,
-        isExtra: isExtra || line.isNew,
+        isExtra: isExtra || line.isNew || isCausedByClock(period, earlier),
+        branch: await branchFor(this.#options, folders, cluster, signal),
         supervisor: this.#log,
         confirm,
       };
-      made = earlier ?? (await makeBackup(this.#options, job, signal));
+      made = isAdopted ? newest : await makeBackup(this.#options, job, signal);
     } catch (error) {
       this.#maker = NOBODY;
       const tookMs = this.#clock.now() - startedAt;
@@ -487,7 +509,6 @@ export class BackupTask {
       return pauseMs;
     }
     const name = backupName(made);
-    this.#retention.noteMade(name, line.folders);
     // Copy any Raft entries that the previous backup lacks, so that every moment up to the new one can be restored.
     if (last !== undefined && line.isContinued) {
       await this.#log?.complete(last.name, made.index, closing).catch(() => undefined);
@@ -512,24 +533,6 @@ export class BackupTask {
   /** Only the member that has made the newest backup removes old ones. */
   async #removeOld(signal: AbortSignal): Promise<void> {
     if (this.#isLastOurs) await this.#retention.apply(this.#lastName, signal);
-  }
-
-  /** Finds a complete backup for this scheduled time, left by a member that stopped before recording it as done. */
-  async #find(
-    folders: readonly BackupFolder[],
-    { period, cluster, last }: ClaimResult,
-    signal: AbortSignal,
-  ): Promise<Manifest | undefined> {
-    const { storage } = this.#options;
-    // A clock that was set back comes to the period of an older backup again.
-    const after = parseBackupName(last?.name ?? '')?.index ?? 0;
-    for (const folder of foldersOfCluster(folders, cluster)) {
-      if (folder.time < period || folder.index <= after || !folder.files.has(MANIFEST)) continue;
-      // A backup with an unreadable manifest does not count.
-      const manifest = await readManifest(storage, folder.name, signal).catch(() => undefined);
-      if (manifest?.period === period && !missingFile(folder, manifest)) return manifest;
-    }
-    return undefined;
   }
 
   /** While this node makes a backup, sends a heartbeat so that no other member takes over. */
@@ -566,10 +569,6 @@ export class BackupTask {
     if (this.#abort.signal.aborted) return;
     this.#reporter.publish(this.#lastName, this.#takenAfter, this.#hasMismatch);
   }
-}
-
-function hasData({ memberRole, quarantined }: NodeStatus): boolean {
-  return (memberRole === 'voter' || memberRole === 'stand-by') && !quarantined;
 }
 
 /** Returns the last log entry that all databases of a backup contain, and that a restore does not read. */

@@ -61,7 +61,7 @@ const TAKE_OVER = `
 const CLAIM = `
   select node, address, beat, state from backup
   order by period_ms = ?1 desc, state = 'running' desc, number desc limit 1`;
-const LAST = `select name, node, address, period_ms from backup where state = 'done' order by number desc limit 1`;
+export const LAST = `select name, node, address, period_ms from backup where state = 'done' order by number desc limit 1`;
 const RECORD_DESTINATION = `
   insert into destination values (?1, ?2, ?3, ?4) on conflict (node) do update set place = ?2, endpoint = ?3, region = ?4
   where (place, endpoint, region) is not (?2, ?3, ?4)`;
@@ -194,8 +194,19 @@ export class Claims {
     const reported = (await this.state(signal)).index;
     if (reported === 0 || reported >= index) return false;
     // Only a new entry is sure to follow all others, including those that change no database.
-    const written = indexOf(await this.#batch(PROBE, signal));
+    const written = await this.appendEntry(signal);
     return written > 0 && written <= index;
+  }
+
+  /** Adds an entry to the log, and returns its index. */
+  async appendEntry(signal: AbortSignal): Promise<number> {
+    return indexOf(await this.#batch(PROBE, signal));
+  }
+
+  /** Returns the name of the line to which the next backup belongs. */
+  async line(signal: AbortSignal): Promise<string> {
+    const [{ rows }] = await this.#batch([CLUSTER_NAME], signal);
+    return String(rows[0].name);
   }
 
   /** Gives the following backups the name of a new line, unless another member has done so. Returns their name. */

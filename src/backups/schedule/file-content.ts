@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { keyIdIn } from '../../common/platform/index.ts';
 import { readRuns } from '../../core/offline/index.ts';
 import { decryptedBytes } from '../storage/encrypted-files.ts';
+import { bytesOf } from '../storage/log-entries.ts';
 import type { LogFile } from '../storage/log-files.ts';
 import type { BackedUpDatabase } from '../storage/manifest.ts';
 import type { BackupPlatform } from './backup-platform.ts';
@@ -47,10 +48,4 @@ export async function isLogFileIntact(
     return false;
   }
   return next > file.last;
-}
-
-export async function bytesOf(content: Content): Promise<Buffer> {
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of content) chunks.push(chunk);
-  return Buffer.concat(chunks);
 }

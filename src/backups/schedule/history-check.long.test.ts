@@ -8,9 +8,9 @@ import type { QuorateNode } from '../../app/options.ts';
 import { startNode } from '../../app/start-node.ts';
 import { purgeDatabase } from '../../client/index.ts';
 import type { DatabaseRestoreOptions } from '../../client/public.ts';
-import { type BackupReport, must } from '../../common/base/index.ts';
+import { type BackupReport, must, parseBackupName } from '../../common/base/index.ts';
 import { withRestoreSource } from '../restore/restore-source.ts';
-import { parseBackupName, timeOfBackup } from '../storage/manifest.ts';
+import { timeOfBackup } from '../storage/manifest.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
 

@@ -1,17 +1,20 @@
-import { type BackupReport, QuorateError } from '../../common/base/index.ts';
-import { sleep, unlessAborted } from '../../common/platform/index.ts';
-import type { LogEvidence } from '../../core/node/index.ts';
-import { entryChecksum, type LogRun, readRuns } from '../../core/offline/index.ts';
-import { clustersIn, foldersOfCluster, type NamedFolder } from '../storage/catalogue.ts';
+import { type BackupReport, parseBackupName, QuorateError } from '../../common/base/index.ts';
+import { sleep } from '../../common/platform/index.ts';
+import { linesAfter, liveParentsOf } from '../storage/branches.ts';
+import {
+  backupsOfLine,
+  clustersIn,
+  foldersOfCluster,
+  lastIndexIn,
+  type NamedFolder,
+} from '../storage/catalogue.ts';
 import { UnusedDirectory } from '../storage/directory-storage.ts';
-import { decryptedBytes } from '../storage/encrypted-files.ts';
 import { linesOf, nextLine, selectorOf } from '../storage/lines.ts';
-import { followGrowth, type LogFile, logFilesIn } from '../storage/log-files.ts';
-import { MANIFEST, parseBackupName } from '../storage/manifest.ts';
+import { logFilesIn } from '../storage/log-files.ts';
 import type { BackupFolder } from '../storage/storage.ts';
-import { AccessRefused, ignoreUnreadable } from '../storage/unreadable.ts';
+import { AccessRefused } from '../storage/unreadable.ts';
 import type { ClaimResult, Claims } from './claims.ts';
-import { bytesOf } from './file-content.ts';
+import { proveFolder } from './folder-proof.ts';
 import type { HistoryVerdict } from './log-supervisor.ts';
 import { type BackupContext, stagingKey } from './make-backup.ts';
 
@@ -191,19 +194,22 @@ export class HistoryCheck {
     recorded: string | undefined,
     signal: AbortSignal,
   ): Promise<Verdict> {
-    const isSuperseded = linesOf([...clustersIn(folders), line], line).at(-1) !== line;
-    if (isSuperseded) this.#foreign = line;
+    if (await this.#isSuperseded(folders, line, signal)) this.#foreign = line;
     if (this.#foreign === line) return 'foreign';
     const all = foldersOfCluster(folders, line);
     const known = all.find(({ name }) => name === recorded);
-    const furthest = all.reduce((best, each) => (endOf(each) > endOf(best) ? each : best), known);
+    const furthest = all.reduce(
+      (best, each) => (lastIndexIn(each) > lastIndexIn(best) ? each : best),
+      known,
+    );
     const newest = parseBackupName(recorded ?? '');
     const verdicts: Verdict[] = [];
     for (const folder of new Set([known, furthest])) {
       // The record of a backup is a part of this history, and so vouches for the entries in that backup.
-      if (folder === undefined || (folder === known && endOf(folder) <= folder.index)) continue;
+      if (folder === undefined || (folder === known && lastIndexIn(folder) <= folder.index))
+        continue;
       const found = await this.#judgeEnd(folder, signal);
-      const isVouchedFor = this.#proven === line || endOf(folder) <= (newest?.index ?? 0);
+      const isVouchedFor = this.#proven === line || lastIndexIn(folder) <= (newest?.index ?? 0);
       verdicts.push(found === 'unproven' && isVouchedFor ? 'unknown' : found);
     }
     const verdict = WORST_FIRST.find((each) => verdicts.includes(each)) ?? 'own';
@@ -214,19 +220,32 @@ export class HistoryCheck {
     return verdict;
   }
 
+  /**
+   * Whether a later line has replaced this one. A cluster keeps its line if it was running when the later one began,
+   * since a copy has then begun that one. Restores can tell only if the later line records how it began.
+   */
+  async #isSuperseded(
+    folders: readonly BackupFolder[],
+    line: string,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    const later = linesAfter(folders, line).at(-1);
+    if (later === undefined) return false;
+    if (backupsOfLine(folders, line).length === 0) return true;
+    const live = await liveParentsOf(this.#context, folders, later, signal);
+    return live === undefined || (this.#proven !== line && !live.includes(line));
+  }
+
   async #judgeEnd(folder: NamedFolder, signal: AbortSignal): Promise<Verdict> {
-    const end = endOf(folder);
-    const { applied, checksums, archived, recoveredAt } = await unlessAborted(
-      this.#context.node.logEvidence(end),
+    const end = lastIndexIn(folder);
+    const { verdict, applied, checksums, recoveredAt } = await proveFolder(
+      this.#context,
+      folder,
       signal,
     );
     this.#recoveredAt = recoveredAt ?? this.#recoveredAt;
-    const equal = await this.#compare(folder, checksums, signal);
-    if (equal === 'different') return 'foreign';
+    if (verdict !== undefined) return verdict;
     const lastFiles = logFilesIn(folder).filter(({ last }) => last === end);
-    const isWrittenHere =
-      archived?.last === end && lastFiles.some(({ time }) => time === archived.time);
-    if (equal.has(end) || isWrittenHere) return 'own';
     if (applied > end) {
       // A recovery skips all indexes that were in use, so no index has two meanings.
       const isCompacted = lastFiles.length > 0 && !checksums.has(end) && this.#recoveredAt <= end;
@@ -236,48 +255,4 @@ export class HistoryCheck {
       applied < end && (await this.#claims.endsBefore(end, signal).catch(() => false));
     return isAhead ? 'foreign' : 'pending';
   }
-
-  /** Returns the indexes of the entries that the folder has too, unless one of them differs there. */
-  async #compare(
-    folder: BackupFolder,
-    checksums: LogEvidence['checksums'],
-    signal: AbortSignal,
-  ): Promise<ReadonlySet<number> | 'different'> {
-    const indexes = [...checksums.keys()];
-    const equal = new Set<number>();
-    for (const file of logFilesIn(folder)) {
-      if (!indexes.some((index) => index >= file.first && index <= file.last)) continue;
-      for (const { first, entries } of await this.#runsIn(file, signal)) {
-        for (const [i, entry] of entries.entries()) {
-          const own = checksums.get(first + i);
-          if (own === undefined) continue;
-          if (own !== entryChecksum(entry)) return 'different';
-          equal.add(first + i);
-        }
-      }
-    }
-    return equal;
-  }
-
-  /** A file that is damaged or unreadable, or whose key this member lacks, proves nothing. */
-  async #runsIn(file: LogFile, signal: AbortSignal): Promise<readonly LogRun[]> {
-    const { storage, platform } = this.#context;
-    const stored = await followGrowth(storage, file, signal, (name) =>
-      bytesOf(storage.read(file.folder, name, signal)),
-    ).catch(ignoreUnreadable);
-    if (stored === undefined) return [];
-    try {
-      const packed = decryptedBytes(stored, storage.encryptionKey);
-      return packed === undefined ? [] : [...readRuns(await platform.gunzip(packed))];
-    } catch {
-      return [];
-    }
-  }
-}
-
-/** Returns the last entry that a restore could take from a folder; 0 = none. */
-function endOf(folder: NamedFolder | undefined): number {
-  if (folder === undefined) return 0;
-  const copied = folder.files.has(MANIFEST) ? folder.index : 0;
-  return logFilesIn(folder).reduce((end, { last }) => Math.max(end, last), copied);
 }

@@ -4,19 +4,14 @@ import type { LogPiece } from '../../core/node/index.ts';
 import { type LogEnd, logFileName } from '../storage/log-files.ts';
 import type { BackupStorage } from '../storage/storage.ts';
 import type { BackupPlatform } from './backup-platform.ts';
+import { GrowingFile, pack } from './growing-file.ts';
 
 /** Pause between two reads of the Raft log. */
 const READ_MS = 1_000;
 /** Maximum time until new Raft entries are copied to the backup. This much is lost if all members are destroyed. */
 const SHIP_MS = 5_000;
-/** A file of backed-up Raft entries is full when its compressed or its uncompressed size reaches its limit here. */
-const FILE_BYTES = 256 * 1024;
-const FILE_PLAIN_BYTES = 16 * 1024 * 1024;
 /** A file is not stored again once its versions add up to this size, or each small write would upload a large file. */
 const UPLOADED_BYTES_MAX = 256 * 1024;
-/** Compression is slow, so log entries are compressed only if their first `SAMPLE_BYTES` shrink by this fraction. */
-const SAVING_MIN = 0.3;
-const SAMPLE_BYTES = 64 * 1024;
 /** Delay before the next attempt after log entries could not be written to the backup. */
 const RETRY_MS = 5_000;
 
@@ -26,58 +21,6 @@ export type LogStorage = Pick<BackupStorage, 'write' | 'remove'>;
 export type ReadLog = (after: number | undefined) => Promise<LogPiece | undefined>;
 
 type ArchiverPlatform = Pick<BackupPlatform, 'clock' | 'gzip'>;
-
-async function pack(
-  bytes: Uint8Array<ArrayBuffer>,
-  platform: ArchiverPlatform,
-): Promise<Uint8Array> {
-  const sample = bytes.subarray(0, SAMPLE_BYTES);
-  const packed = await platform.gzip(sample, 'fast');
-  if (bytes.length <= SAMPLE_BYTES) return packed;
-  const isWorth = packed.length < sample.length * (1 - SAVING_MIN);
-  return await platform.gzip(bytes, isWorth ? 'fast' : 'none');
-}
-
-/** A log file that is rewritten with more entries, each time under a new name, until it is full. */
-class GrowingFile {
-  readonly first: number;
-  readonly #parts: Uint8Array[] = [];
-  #bytes = 0;
-  #plainBytes = 0;
-  last = 0;
-  time = 0;
-  /** Name under which this file was last stored. That copy is deleted once a longer version has been stored. */
-  writtenAs: string | undefined;
-  /** Total size of the versions that were stored. */
-  uploadedBytes = 0;
-
-  constructor(first: number) {
-    this.first = first;
-  }
-
-  get isFull(): boolean {
-    return this.#bytes >= FILE_BYTES || this.isLarge;
-  }
-
-  /** True if this file, which is built in memory, has reached its limit of uncompressed bytes. */
-  get isLarge(): boolean {
-    return this.#plainBytes >= FILE_PLAIN_BYTES;
-  }
-
-  /** `part` is the piece's bytes, compressed. */
-  add({ last, time, bytes }: LogPiece, part: Uint8Array): void {
-    this.#parts.push(part);
-    this.#bytes += part.length;
-    this.#plainBytes += bytes.length;
-    this.last = last;
-    this.time = time;
-  }
-
-  /** Returns the file's bytes. Its parts were gzipped separately, and their concatenation is a valid gzip file. */
-  content(): Uint8Array<ArrayBuffer> {
-    return Buffer.concat(this.#parts);
-  }
-}
 
 /**
  * Copies the cluster's Raft log into the folder of a backup. No further entries are read while a file is being stored.

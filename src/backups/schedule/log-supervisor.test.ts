@@ -1,7 +1,9 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { WrittenArchive } from '../../../test/support/backups/written-archive.ts';
 import { directoryForTest } from '../../../test/support/temporary-directory.ts';
+import { withResolvers } from '../../common/base/index.ts';
 import { DirectoryStorage } from '../storage/directory-storage.ts';
 import { keyIdsOf, openBackupFile } from '../storage/encrypted-files.ts';
 import { isLogFile } from '../storage/log-files.ts';
@@ -56,3 +58,51 @@ test.each([OTHER, undefined])(
     expect(await logWrittenWith(keyFile)).toEqual([]);
   },
 );
+
+test('a log file that is published with its backup is recorded as archived (LINE)', async () => {
+  const archive = new WrittenArchive();
+  const { storage } = archive;
+  const manifest = archive.addBackup(2);
+  const recorded: number[] = [];
+  const supervisor = new LogSupervisor({
+    storage,
+    platform: hostPlatform(storage.url, storage),
+    readLog: async (after) => ({
+      last: after === undefined ? 2 : 3,
+      time: 3_000,
+      isAll: true,
+      bytes: new Uint8Array(8),
+    }),
+    recordArchived: ({ last }) => recorded.push(last),
+    judgeLineOf: async () => 'own' as const,
+    archivedElsewhereUntil: async () => undefined,
+  });
+  await supervisor.begin(join(storage.url, backupName(manifest)), new AbortController().signal);
+  await supervisor.settle(2);
+  expect(recorded).toEqual([]);
+  await supervisor.published(manifest);
+  await supervisor.close();
+  expect(recorded).toEqual([3]);
+});
+
+test('the destination is not called slow between listing a new backup and comparing its log', async () => {
+  const archive = new WrittenArchive();
+  const { storage } = archive;
+  const platform = hostPlatform(storage.url, storage);
+  const problem = withResolvers<string>();
+  const supervisor: LogSupervisor = new LogSupervisor({
+    storage,
+    platform,
+    readLog: async () => undefined,
+    recordArchived: () => undefined,
+    judgeLineOf: async () => {
+      problem.resolve(supervisor.problem);
+      return 'own' as const;
+    },
+    archivedElsewhereUntil: async () => undefined,
+  });
+  supervisor.noteApplied(2, platform.clock.now() - 60_000);
+  supervisor.follow(backupName(archive.addBackup(2)), false);
+  await supervisor.check(false, new AbortController().signal);
+  expect(await problem.promise).toContain('this member is checking it');
+});

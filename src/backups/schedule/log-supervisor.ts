@@ -16,6 +16,7 @@ import {
   restorableIndex,
 } from './archive.ts';
 import type { BackupPlatform } from './backup-platform.ts';
+import { recordOf } from './growing-file.ts';
 import { LogArchiver, type LogStorage, type ReadLog } from './log-archiver.ts';
 import { Timeline } from './timeline.ts';
 
@@ -135,6 +136,11 @@ export class LogSupervisor {
     return this.#lagBehind(this.#confirmed);
   }
 
+  /** The last entry that the destination has been seen to have; 0 = none. */
+  get confirmedIndex(): number {
+    return this.#confirmed;
+  }
+
   #lagBehind(saved: number): number | undefined {
     if (this.#hasDataSince === undefined) return undefined;
     if (this.#applied.index <= saved) return 0;
@@ -204,7 +210,7 @@ export class LogSupervisor {
     const staging: LogStorage = {
       write: async (folder, file, bytes) => {
         await platform.writeLog(folder, file, encryptedBytes(bytes, storage.encryptionKey));
-        this.#staged = parseLogFileName(folder, file);
+        this.#staged = recordOf(file, bytes);
       },
       // A staged file is written only once, so there are no earlier versions.
       remove: () => Promise.resolve(),
@@ -415,7 +421,7 @@ export class LogSupervisor {
       write: async (folder, file, bytes, signal) => {
         await this.#checkNotOvertaken(archiver, file, must(signal));
         await storage.write(folder, file, bytes, signal, key);
-        this.#options.recordArchived(must(parseLogFileName(folder, file)));
+        this.#options.recordArchived(recordOf(file, bytes));
       },
       remove: (folder, files, signal) => storage.remove(folder, files, signal),
     };
@@ -482,10 +488,10 @@ const NOT_CHECKED_YET =
   'writes have waited for a new backup for more than 30 s. It has just been made, and this member is checking it';
 const NOT_FOUND_HERE =
   'this member cannot find that backup, and the member that made it is no longer archiving the log';
-const LACKS_KEY =
+export const LACKS_KEY =
   'this member lacks the encryption key of that backup; give all members the same --backup-key-file';
 const OVERTAKEN = 'the archived log has entries that this member cannot find in its own log';
-const NOT_COMPARABLE =
+export const NOT_COMPARABLE =
   'this member cannot compare the last archived entries with its log, because they cannot be read or were compacted away';
 const WHY_COMPACTED =
   'because the backup destination was unavailable or is too slow for the write load, or because the cluster was recovered';

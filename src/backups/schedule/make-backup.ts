@@ -17,7 +17,13 @@ import type {
 } from '../../core/node/index.ts';
 import type { BackupSchedule } from '../options.ts';
 import { backupFilesIn, keyIdsOf } from '../storage/encrypted-files.ts';
-import { fileNames, MANIFEST, type Manifest, manifestText } from '../storage/manifest.ts';
+import {
+  type Branch,
+  fileNames,
+  MANIFEST,
+  type Manifest,
+  manifestText,
+} from '../storage/manifest.ts';
 import type { BackupStorage } from '../storage/storage.ts';
 import type { BackupPlatform } from './backup-platform.ts';
 import type { ClaimResult } from './claims.ts';
@@ -60,8 +66,10 @@ export interface BackupContext {
 
 /** A backup that this node has reserved in the cluster and is now to make. */
 export interface BackupJob extends ClaimResult {
-  /** True if the backup is made because the previous one is damaged, or its log cannot be continued. */
+  /** See `Manifest.isExtra`. */
   readonly isExtra: boolean;
+  /** How the backup's line began. The first backup adds its own anchor. */
+  readonly branch: Branch | undefined;
   /** Copies later Raft entries into the backup, for point-in-time restores; undefined = that is switched off. */
   readonly supervisor: LogSupervisor | undefined;
   /** Called just before the finished backup becomes visible. Throws if another member has taken the backup over. */
@@ -91,6 +99,9 @@ export async function makeBackup(
     const start = await supervisor?.begin(staged, signal);
     // A database that has been deleted since may have entries in that log too, so the manifest must name it (BASE).
     const listed = await databasesAt(parts, job.index, signal);
+    const { checksums } = await unlessAborted(node.logEvidence(job.index), signal);
+    const checksum = checksums.get(job.index);
+    const anchor = checksum === undefined ? undefined : { index: job.index, checksum };
     const names = new Set([...listed, ...savedDatabases({ databases: start?.databases ?? [] })]);
     const named = [...fileNames([...names])];
     const { databases } = await node.report();
@@ -135,6 +146,8 @@ export async function makeBackup(
       }),
       logAfter: start?.last,
       commitMs: commitMs || undefined,
+      anchor,
+      branch: job.branch && { anchor, ...job.branch },
       deleted: deleted.length === 0 ? undefined : deleted,
       keyId: keyIdsOf(encryptionKey).at(0),
       isExtra: job.isExtra || undefined,
@@ -184,6 +197,13 @@ async function databasesAt(
     }
     await sleep(clock, BEHIND_POLL_MS, signal);
   }
+}
+
+export function hasData({
+  memberRole,
+  quarantined,
+}: Pick<NodeStatus, 'memberRole' | 'quarantined'>): boolean {
+  return (memberRole === 'voter' || memberRole === 'stand-by') && !quarantined;
 }
 
 export function savedDatabases({ databases }: Pick<NodeStatus, 'databases'>): readonly string[] {

@@ -1,10 +1,15 @@
-import { ignore, messageOf, QuorateError } from '../../common/base/index.ts';
-import { clustersIn, foldersOfCluster, missingFile } from '../storage/catalogue.ts';
+import { type BackupName, ignore, messageOf, QuorateError } from '../../common/base/index.ts';
+import { liveParentsOf } from '../storage/branches.ts';
+import {
+  clustersIn,
+  foldersOfCluster,
+  missingFile,
+  type NamedFolder,
+} from '../storage/catalogue.ts';
 import { isEncryptedBackup } from '../storage/encrypted-files.ts';
 import { linesBefore } from '../storage/lines.ts';
 import { isLogFile, logOf } from '../storage/log-files.ts';
 import {
-  type BackupName,
   backupName,
   MANIFEST,
   type Manifest,
@@ -27,6 +32,12 @@ const LISTS = [MANIFEST, UPLOAD_PLAN] as const;
 
 type RetainingStorage = Pick<BackupStorage, 'folders' | 'text' | 'remove'>;
 
+/** See `liveParentsOf`. */
+type LiveParents = (
+  folders: readonly BackupFolder[],
+  line: string,
+) => Promise<readonly string[] | undefined>;
+
 /** A folder of a cluster, with the manifest that it has or was to get; undefined = there is no readable one. */
 interface OwnFolder extends BackupFolder, BackupName {
   readonly manifest: Manifest | undefined;
@@ -44,8 +55,6 @@ export class Retention {
   readonly #context: BackupContext;
   /** The last attempt: after which backup it was made, whether it has removed everything, and what went wrong. */
   #attempt = { name: '', isDone: false, problem: '', retryAt: 0 };
-  /** The last backup that this process has made, and the names of the folders that existed before it began. */
-  #made: { readonly name: string; readonly preceding: readonly string[] } | undefined;
 
   constructor(context: BackupContext) {
     this.#context = context;
@@ -54,11 +63,6 @@ export class Retention {
   /** Message for the operator while the backup `name` is the newest; '' = no problem. */
   problemAfter(name: string): string {
     return this.#attempt.name === name ? this.#attempt.problem : '';
-  }
-
-  /** Call this when this member has made the backup `name`, with the folders that it had listed beforehand. */
-  noteMade(name: string, folders: readonly BackupFolder[]): void {
-    this.#made = { name, preceding: folders.map((folder) => folder.name) };
   }
 
   /** Makes an attempt if one is due. `name` is the newest backup. Never fails. */
@@ -71,9 +75,10 @@ export class Retention {
     try {
       // The backup is not there if the destination has changed. The log supervisor then asks for a new one.
       const newest = await findManifest(storage, name, signal);
-      const preceding = this.#made?.name === name ? this.#made.preceding : [];
+      const liveParents: LiveParents = (folders, line) =>
+        liveParentsOf(this.#context, folders, line, signal);
       const { kept = [], isDone = true } = newest
-        ? await removeOld(storage, newest, schedule.keep ?? DEFAULT_KEEP, signal, preceding)
+        ? await removeOld(storage, newest, schedule.keep ?? DEFAULT_KEEP, signal, liveParents)
         : {};
       const isMixed = storage.encryptionKey === undefined && kept.some(isEncryptedBackup);
       outcome = { isDone, problem: isMixed ? UNENCRYPTED : '' };
@@ -89,15 +94,15 @@ export class Retention {
 /**
  * Removes a cluster's oldest backups so that `keep` intact ones remain, and the remains of interrupted ones. It does so
  * only if the destination lists `newest` with all its files; otherwise it throws BACKUP_DAMAGED. It never removes
- * `newest`, a later backup, backups of other clusters, or files that Quorate has not written. `preceding` names the
- * folders that are known to have existed before `newest` was begun.
+ * `newest`, a later backup, backups of other clusters, or files that Quorate has not written. It also spares the
+ * earlier lines that are still in use.
  */
 export async function removeOld(
   storage: RetainingStorage,
   newest: Manifest,
   keep: number,
   signal?: AbortSignal,
-  preceding: readonly string[] = [],
+  liveParents?: LiveParents,
 ): Promise<Retained> {
   const folders = await storage.folders(signal);
   const own = foldersOfCluster(folders, newest.cluster);
@@ -106,15 +111,8 @@ export async function removeOld(
   if (replacement === undefined || !isIntact({ ...replacement, manifest: newest }))
     throw new QuorateError('BACKUP_DAMAGED', `the newest backup, ${name}, is not complete`);
   const older: OwnFolder[] = [];
-  for (const folder of own) {
-    // An older backup has a higher index if the log was set back. Its date is no proof, since a clock may be behind.
-    const isLater =
-      folder.index > newest.index &&
-      (folder.time >= newest.time || !preceding.includes(folder.name));
-    if (folder !== replacement && !isLater) older.push(await describe(storage, folder, signal));
-  }
-  // Backups are ordered by their log index, since clocks may be set back.
-  older.sort((one, other) => other.index - one.index || other.time - one.time);
+  for (const folder of own.slice(0, own.indexOf(replacement)).reverse())
+    older.push(await describe(storage, folder, signal));
   const kept = chooseKept(older, newest, keep);
   const needed = foldersThatContinue(newest, [replacement, ...kept], [replacement, ...older]);
   const unwanted = older.filter((folder) => !kept.includes(folder));
@@ -123,7 +121,11 @@ export async function removeOld(
   for (const folder of removable) await remove(storage, folder, folder.manifest ?? newest, signal);
   const manifests = [newest, ...older.filter(isIntact).map(({ manifest }) => manifest)];
   const scheduled = manifests.filter((manifest) => manifest?.isExtra !== true).length;
-  await removeAbandoned(storage, folders, newest, keep - scheduled, signal);
+  const live = (await liveParents?.(folders, newest.cluster)) ?? [];
+  const abandoned = linesBefore(clustersIn(folders), newest.cluster)
+    .filter((line) => !live.includes(line))
+    .flatMap((line) => foldersOfCluster(folders, line));
+  await removeAbandoned(storage, abandoned, newest, keep - scheduled, signal);
   return { kept, isDone: removable.length === unwanted.length };
 }
 
@@ -133,16 +135,13 @@ export async function removeOld(
  */
 async function removeAbandoned(
   storage: RetainingStorage,
-  folders: readonly BackupFolder[],
+  abandoned: readonly NamedFolder[],
   newest: Manifest,
   keep: number,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const abandoned = linesBefore(clustersIn(folders), newest.cluster).flatMap((line) =>
-    foldersOfCluster(folders, line).sort((one, other) => one.index - other.index),
-  );
   const kept: OwnFolder[] = [];
-  for (const listed of abandoned.reverse()) {
+  for (const listed of abandoned.toReversed()) {
     const folder = await describe(storage, listed, signal);
     const last = kept.find(({ cluster }) => cluster === folder.cluster);
     const hasEnd =
@@ -168,7 +167,7 @@ export async function removeUnfinished(
   const own = foldersOfCluster(folders, cluster);
   const finished = own.filter(({ files }) => files.has(MANIFEST));
   if (finished.length === own.length) return;
-  const last = finished.toSorted((one, other) => one.index - other.index).at(-1);
+  const last = finished.at(-1);
   const newest = last && (await describe(storage, last, signal)).manifest;
   const needed = newest ? foldersThatContinue(newest, finished, own) : new Set<string>();
   for (const folder of own.filter((folder) => !finished.includes(folder))) {

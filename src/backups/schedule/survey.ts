@@ -1,8 +1,8 @@
-import { type BackupReport, type Clock, ignore } from '../../common/base/index.ts';
+import { type BackupReport, type Clock, ignore, parseBackupName } from '../../common/base/index.ts';
 import { clustersIn, foldersOfCluster } from '../storage/catalogue.ts';
 import { keyIdsOf } from '../storage/encrypted-files.ts';
 import { linesBefore, selectorOf } from '../storage/lines.ts';
-import { MANIFEST, type Manifest, parseBackupName } from '../storage/manifest.ts';
+import { MANIFEST, type Manifest } from '../storage/manifest.ts';
 import { type BackupStorage, readManifest } from '../storage/storage.ts';
 
 /** While backups lack their key or are abandoned, the survey is repeated this often, to notice their deletion. */

@@ -1,10 +1,11 @@
 import { ignore, messageOf, must } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
+import { bytesOf } from '../storage/log-entries.ts';
 import { logOf } from '../storage/log-files.ts';
 import { backupName, MANIFEST, type Manifest, parseManifest } from '../storage/manifest.ts';
 import type { BackupStorage, FileVersion } from '../storage/storage.ts';
 import type { BackupPlatform } from './backup-platform.ts';
-import { bytesOf, type Content, isDatabaseIntact, isLogFileIntact } from './file-content.ts';
+import { type Content, isDatabaseIntact, isLogFileIntact } from './file-content.ts';
 
 /** Pause between two passes. It grows with the number of files, since each pass lists them all. */
 const PAUSE_MS = 30_000;

@@ -4,8 +4,8 @@ import { freePort } from '../../../test/support/processes/processes.ts';
 import { type S3Request, S3Server } from '../../../test/support/s3-server.ts';
 import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { startNode } from '../../app/start-node.ts';
+import { parseBackupName } from '../../common/base/index.ts';
 import { parseLogFileName } from '../storage/log-files.ts';
-import { parseBackupName } from '../storage/manifest.ts';
 
 vi.setConfig({ testTimeout: 180_000 });
 

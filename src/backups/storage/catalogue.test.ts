@@ -82,9 +82,9 @@ test('a backup made while a clock was behind is not mistaken for an earlier one'
 test.each([1, 2, 5])(
   '%i are kept, always including the new one, and files of others are never removed',
   async (keep) => {
-    const own = [backup(2, 10), backup(1, 20), backup(23, 5), backup(1, 3)];
+    const own = [backup(2, 10), backup(1, 8), backup(23, 5), backup(1, 3)];
     const interrupted = backup(1, 4, 'one', ['app.sqlite']);
-    const later = [backup(3, 30), others[2]];
+    const later = [backup(1, 20), backup(3, 30), others[2]];
     const strangers = [others[0], backup(1, 10, 'two'), backup(9, 90, 'two', ['app.sqlite'])];
     const left = new Set([...own, ...strangers, ...later, interrupted]);
     const storage: Pick<BackupStorage, 'folders' | 'text' | 'remove'> = {
@@ -94,9 +94,9 @@ test.each([1, 2, 5])(
         for (const folder of left) if (folder.name === name) left.delete(folder);
       },
     };
-    // The log was set back after the second, and the clock after the third. Later backups are another member's.
+    // The clock was set back after the third. Later backups are another member's.
     const newest = { time: at(2), index: 10, cluster: 'one', period: 0, node: '', databases: [] };
-    await removeOld(storage, newest, keep, undefined, [own[1].name]);
+    await removeOld(storage, newest, keep);
     const kept = own.slice(0, keep);
     expect(left).toEqual(new Set([...kept, ...strangers, ...later]));
   },

@@ -1,17 +1,16 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { QuorateError } from '../../common/base/index.ts';
-import { inParallel } from '../../common/platform/index.ts';
-import type { S3Options } from '../options.ts';
-import { logOf, steadyTimes } from './log-files.ts';
 import {
   type BackupName,
-  backupName,
-  MANIFEST,
-  type Manifest,
+  compareBackups,
   parseBackupName,
-  parseManifest,
-} from './manifest.ts';
+  parseLine,
+  QuorateError,
+} from '../../common/base/index.ts';
+import { inParallel } from '../../common/platform/index.ts';
+import type { S3Options } from '../options.ts';
+import { logFilesIn, logOf, steadyTimes } from './log-files.ts';
+import { backupName, MANIFEST, type Manifest, parseManifest } from './manifest.ts';
 import { openStorage } from './open-storage.ts';
 import { S3_URL } from './s3-options.ts';
 import type { BackupFolder, BackupStorage } from './storage.ts';
@@ -92,7 +91,7 @@ export async function openSource(
 
 /** Lists all backups, the oldest first. Reads only manifests, not databases. */
 export async function listBackups(source: BackupSource): Promise<readonly ListedBackup[]> {
-  const found = (await source.folders()).toSorted((one, other) => (one.name < other.name ? -1 : 1));
+  const found = oldestFirst(await source.folders());
   return await inParallel(found, AT_ONCE, (folder) => describeBackup(source.storage, folder));
 }
 
@@ -127,12 +126,46 @@ export function clustersIn(folders: readonly BackupFolder[]): string[] {
   return [...new Set(folders.flatMap(({ name }) => parseBackupName(name)?.cluster ?? []))];
 }
 
-/** Returns the folders that are named like backups of this cluster. */
+/** Returns the folders that are named like backups of this line, the oldest first. */
 export function foldersOfCluster(folders: readonly BackupFolder[], cluster: string): NamedFolder[] {
+  return namedFolders(folders)
+    .filter((folder) => folder.cluster === cluster)
+    .sort(compareBackups);
+}
+
+/** Like `foldersOfCluster`, without interrupted uploads. The last one is the backup that a restore takes. */
+export function backupsOfLine(folders: readonly BackupFolder[], line: string): NamedFolder[] {
+  return foldersOfCluster(folders, line).filter(({ files }) => files.has(MANIFEST));
+}
+
+function namedFolders(folders: readonly BackupFolder[]): NamedFolder[] {
   return folders.flatMap((folder) => {
     const name = parseBackupName(folder.name);
-    return name?.cluster === cluster ? [{ ...folder, ...name }] : [];
+    return name === undefined ? [] : [{ ...folder, ...name }];
   });
+}
+
+/** Sorts any folders. Only dates relate different clusters, so each cluster's backups trade places among themselves. */
+export function oldestFirst(folders: readonly BackupFolder[]): BackupFolder[] {
+  const remaining = new Map<string, NamedFolder[]>();
+  for (const folder of namedFolders(folders).sort(compareBackups).reverse()) {
+    const { origin } = parseLine(folder.cluster);
+    const ofCluster = remaining.get(origin) ?? [];
+    ofCluster.push(folder);
+    remaining.set(origin, ofCluster);
+  }
+  const byDate = folders.toSorted((one, other) => (one.name < other.name ? -1 : 1));
+  return byDate.map((folder) => {
+    const { origin } = parseLine(parseBackupName(folder.name)?.cluster ?? '');
+    return remaining.get(origin)?.pop() ?? folder;
+  });
+}
+
+/** Returns the last entry that a restore could take from a folder; 0 = none. */
+export function lastIndexIn(folder: NamedFolder | undefined): number {
+  if (folder === undefined) return 0;
+  const copied = folder.files.has(MANIFEST) ? folder.index : 0;
+  return logFilesIn(folder).reduce((end, { last }) => Math.max(end, last), copied);
 }
 
 /** The databases whose files in a backup cannot be used, each with the reason, which reads on from the backup's name. */
@@ -180,7 +213,7 @@ export function chooseBackup(
   }
   const rest = skipped.splice(SKIPPED_MAX).length;
   if (rest > 0) skipped.push(`and ${rest} more, which --list shows`);
-  backups.sort((one, other) => one.index - other.index || one.time - other.time);
+  backups.sort(compareBackups);
   const dated = backups.filter(({ name }) => !misdated.has(name));
   const usable = typeof at === 'number' ? withoutSkewedClocks(dated) : backups;
   const earlier = usable.filter((backup) => isMadeBy(backup, at));

@@ -3,7 +3,13 @@ import { createReadStream } from 'node:fs';
 import * as fs from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import process from 'node:process';
-import { codeOf, ignore, isDiskFull, QuorateError } from '../../common/base/index.ts';
+import {
+  codeOf,
+  ignore,
+  isDiskFull,
+  parseBackupName,
+  QuorateError,
+} from '../../common/base/index.ts';
 import {
   type DiskSpace,
   diskSpace,
@@ -13,7 +19,8 @@ import {
 } from '../../common/platform/index.ts';
 import { encryptedBytes } from './encrypted-files.ts';
 import { isLogFile } from './log-files.ts';
-import { backupName, MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
+import { backupName, MANIFEST, type Manifest } from './manifest.ts';
+import { mistakenUrl } from './mistaken-url.ts';
 import type { BackupFolder, BackupStorage, FileVersion } from './storage.ts';
 
 const STAGED = '.partial';
@@ -30,10 +37,12 @@ export class UnusedDirectory extends QuorateError {}
 export class DirectoryStorage implements BackupStorage {
   readonly url: string;
   readonly encryptionKey: string | undefined;
+  readonly #mistakenUrl: string | undefined;
 
   constructor(path: string, encryptionKey?: string) {
     this.encryptionKey = encryptionKey;
     this.url = resolve(path);
+    this.#mistakenUrl = mistakenUrl(path);
   }
 
   async mount(): Promise<string> {
@@ -56,15 +65,18 @@ export class DirectoryStorage implements BackupStorage {
       const folders: BackupFolder[] = [];
       // Folders are read one at a time. Each call to a hanging storage server blocks one of the four threads of libuv's
       // pool, which also writes this node's Raft log.
-      for (const entry of await fs.readdir(this.url, { withFileTypes: true })) {
-        if (!entry.isDirectory()) continue;
+      for (const name of await this.folderNames()) {
         // Do not read folders that are not named like backups: they may belong to other programs and be huge.
-        const { name } = entry;
         const isBackup = parseBackupName(name) !== undefined;
         folders.push(isBackup ? await this.#folder(name) : { name, files: new Map() });
       }
       return folders;
     });
+  }
+
+  async folderNames(): Promise<readonly string[]> {
+    const entries = await this.#run('read', () => fs.readdir(this.url, { withFileTypes: true }));
+    return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
   }
 
   async folder(
@@ -163,7 +175,8 @@ export class DirectoryStorage implements BackupStorage {
       if (codeOf(error) !== 'ENOENT') throw error;
       throw new QuorateError(
         'FILE_FAILED',
-        `the backup directory ${this.url} cannot be created, because its parent ${dirname(this.url)} does not exist: mount the backup disk, or create the parent directory`,
+        this.#mistakenUrl ??
+          `the backup directory ${this.url} cannot be created, because its parent ${dirname(this.url)} does not exist: mount the backup disk, or create the parent directory`,
       );
     }
   }
@@ -215,6 +228,8 @@ export class DirectoryStorage implements BackupStorage {
       const code = isDiskFull(error) ? 'DISK_FULL' : 'FILE_FAILED';
       const isUnused =
         doing === 'read' && codeOf(error) === 'ENOENT' && (await this.#hasOnlyParent());
+      if (!isUnused && codeOf(error) === 'ENOENT' && this.#mistakenUrl !== undefined)
+        throw new QuorateError(code, this.#mistakenUrl, { cause: error });
       const why = isUnused ? NOT_CREATED : (REMEDIES[codeOf(error)] ?? String(error));
       const Failure = isUnused ? UnusedDirectory : QuorateError;
       throw new Failure(code, `${this.url} cannot be ${doing}: ${why}`, { cause: error });

@@ -1,6 +1,7 @@
-import { messageOf, sameAddress } from '../../common/base/index.ts';
+import { messageOf, parseBackupName, sameAddress } from '../../common/base/index.ts';
+import { oldestFirst } from './catalogue.ts';
 import { UnusedDirectory } from './directory-storage.ts';
-import { MANIFEST, parseBackupName } from './manifest.ts';
+import { MANIFEST } from './manifest.ts';
 import { type BackupStorage, readManifest } from './storage.ts';
 
 export interface EarlierBackup {
@@ -22,14 +23,14 @@ export async function backupTakenBy(
     if (error instanceof UnusedDirectory) return [];
     throw error;
   });
-  const names = folders
+  const names = oldestFirst(folders)
     .filter(
       ({ name, files, isForbidden }) =>
         parseBackupName(name) && (files.has(MANIFEST) || isForbidden),
     )
     .map(({ name }) => name);
   let unreadable: EarlierBackup | undefined;
-  for (const name of names.sort().reverse()) {
+  for (const name of names.reverse()) {
     signal.throwIfAborted();
     try {
       const { node } = await readManifest(storage, name, signal);

@@ -1,6 +1,8 @@
+import { parseBackupName } from '../../common/base/index.ts';
 import { inParallel } from '../../common/platform/index.ts';
+import { oldestFirst } from './catalogue.ts';
 import { logFilesIn } from './log-files.ts';
-import { MANIFEST, parseBackupName } from './manifest.ts';
+import { MANIFEST } from './manifest.ts';
 import { type BackupFolder, type BackupStorage, readManifest } from './storage.ts';
 
 /** Number of manifests that are read at the same time. */
@@ -29,9 +31,7 @@ export async function backupsHolding(
   storage: BackupStorage,
   deletion: Deletion,
 ): Promise<HoldingBackup[]> {
-  const folders = (await storage.folders()).toSorted((one, other) =>
-    one.name < other.name ? -1 : 1,
-  );
+  const folders = oldestFirst(await storage.folders());
   const found = await inParallel(folders, AT_ONCE, (folder) =>
     holdingOf(storage, folder, deletion),
   );

@@ -2,16 +2,7 @@
 // such as `9f3c0a1b2d`, and the next one is `9f3c0a1b2dline2`. That name stands where the cluster's does in the name of
 // a backup, so releases that know no lines take each for a cluster of its own, and never join two either.
 
-export interface Line {
-  /** The name that all lines of a cluster share. */
-  readonly origin: string;
-  readonly number: number;
-}
-
-export function parseLine(name: string): Line {
-  const [, origin = name, number = 1] = /^(.+)line(\d+)$/.exec(name) ?? [];
-  return { origin, number: Number(number) };
-}
+import { parseLine } from '../../common/base/index.ts';
 
 /** Returns the name by which `--cluster` selects exactly this line. The cluster's name alone selects the current one. */
 export function selectorOf(name: string): string {

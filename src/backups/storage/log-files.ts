@@ -1,4 +1,5 @@
-import { MANIFEST, type Manifest, parseBackupName } from './manifest.ts';
+import { parseBackupName } from '../../common/base/index.ts';
+import { MANIFEST, type Manifest } from './manifest.ts';
 import type { BackupFolder, BackupStorage } from './storage.ts';
 
 /**
@@ -99,25 +100,19 @@ export interface StoredLog {
   readonly hasGap: boolean;
 }
 
-/** Allowance for clocks that differ, when the time of a log file is compared with that of another member's backup. */
-const CLOCK_SKEW_MS = 10_000;
-
 /**
  * Returns the log of a backup, from its own folder and those of later backups. An earlier folder counts only where its
  * log reaches further, as it does until its writer has heard of the new backup: its files may need an older key.
+ * Only indexes decide here. `provenLogOf` checks that such a folder is of the same history.
  */
 export function logOf(folders: readonly BackupFolder[], manifest: Manifest): StoredLog {
-  const { logAfter, index, time } = manifest;
+  const { logAfter, index } = manifest;
   if (logAfter === undefined) return { chain: [], hasGap: false };
   const indexOf = ({ name }: BackupFolder): number => parseBackupName(name)?.index ?? index;
   const isEarlier = (folder: BackupFolder): boolean => indexOf(folder) < index;
   const own = folders.filter((folder) => !isEarlier(folder)).flatMap(logFilesIn);
   const start = chainFrom(own, logAfter + 1);
-  // Files from before the backup can reach beyond it only if the cluster's log was set back. They are another history.
-  const earlier = folders
-    .filter(isEarlier)
-    .flatMap(logFilesIn)
-    .filter((file) => file.time >= time - CLOCK_SKEW_MS);
+  const earlier = folders.filter(isEarlier).flatMap(logFilesIn);
   const rest = chainFrom([...own, ...earlier], (start.at(-1)?.last ?? logAfter) + 1);
   const chain = [...start, ...rest];
   const end = chain.at(-1)?.last ?? logAfter;

@@ -1,12 +1,6 @@
 import { expect, test } from 'vitest';
-import {
-  backupName,
-  fileNames,
-  type Manifest,
-  manifestText,
-  parseBackupName,
-  parseManifest,
-} from './manifest.ts';
+import { parseBackupName } from '../../common/base/index.ts';
+import { backupName, fileNames, type Manifest, manifestText, parseManifest } from './manifest.ts';
 
 const MANIFEST: Manifest = {
   time: Date.UTC(2026, 11, 20, 14, 0, 5),

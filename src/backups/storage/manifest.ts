@@ -1,9 +1,11 @@
 import {
+  type BackupName,
   count,
   flag,
   listOf,
   objectOf,
   optional,
+  parseBackupName,
   QuorateError,
   readJson,
   text,
@@ -32,14 +34,18 @@ export interface BackedUpDatabase {
   readonly problem?: string | undefined;
 }
 
-/** The parts of a backup's name, such as `2026-12-20T140000Z-1734-k3f9x2ab`. */
-export interface BackupName {
-  /** Time when all databases had been copied, in ms since 1970. Nothing in the backup is younger. */
-  readonly time: number;
-  /** Last log index that the node had applied when all databases had been copied. */
+/** The log entry that claimed a backup, with its `entryChecksum`. It holds no user data, so it needs no encryption. */
+export interface Anchor {
   readonly index: number;
-  /** Cluster that made the backup: a random name that the cluster gives itself, and its line (see `lines.ts`). */
-  readonly cluster: string;
+  readonly checksum: string;
+}
+
+/** How a line began. */
+export interface Branch {
+  /** The earlier lines of the cluster, each with the last entry that it had then. */
+  readonly parents: readonly { readonly line: string; readonly end: number }[];
+  /** The anchor of the line's first backup. */
+  readonly anchor?: Anchor | undefined;
 }
 
 export interface Manifest extends BackupName {
@@ -52,15 +58,18 @@ export interface Manifest extends BackupName {
   readonly logAfter?: number | undefined;
   /** No write in the backup has a later commit time. Missing in log format 1, and up to release 0.4.0. */
   readonly commitMs?: number | undefined;
+  /** Identifies the history of this backup (LINE). Missing under a C leader, and up to release 0.5.0. */
+  readonly anchor?: Anchor | undefined;
+  /** Missing in a cluster's first line, and up to release 0.5.0. */
+  readonly branch?: Branch | undefined;
   /** Names of databases that were deleted during the backup, before they were copied. */
   readonly deleted?: readonly string[] | undefined;
   /** Id of the key that encrypts the files and the log. Undefined if there is none, or an older release wrote them. */
   readonly keyId?: string | undefined;
-  /** True if the backup was made outside the schedule, because the previous one was damaged, or its log had a gap or could not be applied. */
+  /** True if a fault or a change of the clock has caused the backup, so that it must not displace scheduled ones. */
   readonly isExtra?: boolean | undefined;
 }
 
-const NAME = /^(\d{4}-\d\d-\d\dT)(\d\d)(\d\d)(\d\d)Z-(\d{1,15})-([0-9a-z]{1,32})$/;
 /** Matches file names that are safe on every system and in URLs. `.` and `..` do not match. */
 const FILE = /^[A-Za-z0-9_-][A-Za-z0-9._-]*$/;
 const FILE_CHARACTERS_MAX = 100;
@@ -72,14 +81,6 @@ export function backupName({ time, index, cluster }: BackupName): string {
 function timestampOf(time: number): string {
   const iso = new Date(time).toISOString();
   return iso.replace(/\.\d+Z$/, 'Z').replaceAll(':', '');
-}
-
-/** Returns undefined if this is not the name of a backup. */
-export function parseBackupName(name: string): BackupName | undefined {
-  const [, day, hour, minute, second, index, cluster] = NAME.exec(name) ?? [];
-  if (cluster === undefined) return undefined;
-  const time = Date.parse(`${day}${hour}:${minute}:${second}Z`);
-  return Number.isNaN(time) ? undefined : { time, index: Number(index), cluster };
 }
 
 /**
@@ -112,6 +113,8 @@ export function manifestText(manifest: Manifest): string {
   return `${JSON.stringify({ format: FORMAT, ...dates, ...rest }, undefined, 2)}\n`;
 }
 
+const ANCHOR = optional(objectOf({ index: count, checksum: text() }));
+const PARENT = objectOf({ line: text(), end: count });
 const FIELDS = objectOf({
   time: text(),
   period: text(),
@@ -130,6 +133,8 @@ const FIELDS = objectOf({
   ),
   logAfter: optional(count),
   commitMs: optional(count),
+  anchor: ANCHOR,
+  branch: optional(objectOf({ parents: listOf(PARENT), anchor: ANCHOR })),
   deleted: optional(listOf(text())),
   keyId: optional(text()),
   isExtra: optional(flag),

@@ -8,7 +8,11 @@ import { stagingIn } from './staging.ts';
 import type { StorageOptions } from './storage.ts';
 
 /** Throws OPTIONS if the URL, the endpoint or the credentials are missing or malformed. */
-export function connectToBucket(url: string, options: S3Options | undefined): S3Client {
+export function connectToBucket(
+  url: string,
+  options: S3Options | undefined,
+  attempts?: number,
+): S3Client {
   const settings = s3Settings(url, options);
   const { bucket, prefix } = settings;
   const transport = new S3Http(settings);
@@ -16,6 +20,7 @@ export function connectToBucket(url: string, options: S3Options | undefined): S3
     bucket,
     prefix,
     transport,
+    attempts,
     clock: systemClock,
     random: new SystemRandom(),
   });
@@ -23,5 +28,9 @@ export function connectToBucket(url: string, options: S3Options | undefined): S3
 
 /** Uploads are prepared in the directory `staging`. Throws like `connectToBucket`. */
 export function openBucket(options: StorageOptions, staging: string): S3Storage {
-  return new S3Storage(options, connectToBucket(options.to, options.s3), stagingIn(staging));
+  return new S3Storage(
+    options,
+    connectToBucket(options.to, options.s3, options.attempts),
+    stagingIn(staging),
+  );
 }

@@ -24,6 +24,8 @@ const BYTES_PER_MS = 60;
 const LONG_REQUEST_MS = 300_000;
 /** Time limit for aborting an upload on the server. It is short because the node may be shutting down. */
 const ABORT_UPLOAD_MS = 3_000;
+/** Number of keys in a partial listing. The files of any number of databases may follow the few that are wanted. */
+const PARTIAL_KEYS = 20;
 const ATTEMPTS = 6;
 const FIRST_PAUSE_MS = 200;
 
@@ -63,6 +65,8 @@ export interface S3ClientOptions {
   readonly random: Random;
   /** Files that are larger are uploaded in parts. Default: 16 MiB. */
   readonly partBytes?: number;
+  /** Number of attempts at a request that fails temporarily. Default: 6. */
+  readonly attempts?: number | undefined;
 }
 
 interface RequestOptions extends Partial<Omit<S3Request, 'method' | 'key'>> {
@@ -92,31 +96,60 @@ export class S3Client {
     this.#url = `s3://${options.bucket}/${options.prefix}`;
   }
 
-  /** Returns only keys that begin with `below`. With `after`, returns only the first page of the keys behind it. */
+  /** Returns only keys that begin with `below`. With `after`, returns only the first few keys behind it. */
   async list(signal?: AbortSignal, below = '', after?: string): Promise<readonly S3Object[]> {
     const { prefix } = this.#options;
+    const query = {
+      prefix: `${prefix}${below}`,
+      ...(after !== undefined && {
+        'start-after': `${prefix}${after}`,
+        'max-keys': String(PARTIAL_KEYS),
+      }),
+    };
     const objects: S3Object[] = [];
+    for await (const page of this.#pages(query, signal)) {
+      objects.push(...page);
+      if (after !== undefined) break;
+    }
+    return objects;
+  }
+
+  /** Returns what precedes the first slash in the keys, each name once. */
+  async listFolders(signal?: AbortSignal): Promise<readonly string[]> {
+    const names = new Set<string>();
+    for await (const page of this.#pages({ prefix: this.#options.prefix, delimiter: '/' }, signal))
+      for (const { key } of page) if (key.indexOf('/') > 0) names.add(key.split('/')[0]);
+    return [...names];
+  }
+
+  /** Yields the pages of a listing. A common prefix appears as an empty object. */
+  async *#pages(
+    filter: S3Request['query'],
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<readonly S3Object[]> {
+    const { prefix } = this.#options;
     const isSuccess = hasDocument('ListBucketResult');
     let token: string | undefined;
     do {
       const query = {
         'list-type': '2',
         'encoding-type': 'url',
-        prefix: `${prefix}${below}`,
-        ...(after === undefined ? {} : { 'start-after': `${prefix}${after}` }),
+        ...filter,
         ...(token === undefined ? {} : { 'continuation-token': token }),
       };
       const { text } = await this.#request('GET', undefined, { query, signal, isSuccess });
       const isEncoded = field(text, 'EncodingType') === 'url';
-      for (const [, object = ''] of text.matchAll(/<Contents>(.*?)<\/Contents>/gs)) {
-        const listed = field(object, 'Key');
-        const key = isEncoded ? decodeURIComponent(listed.replaceAll('+', '%20')) : listed;
-        objects.push({
-          key: key.slice(prefix.length),
-          bytes: Number(field(object, 'Size')),
-          tag: unquoted(field(object, 'ETag')),
-        });
-      }
+      yield [...text.matchAll(/<(Contents|CommonPrefixes)>(.*?)<\/\1>/gs)].map(
+        ([, kind, object]) => {
+          const listed = field(object, kind === 'Contents' ? 'Key' : 'Prefix');
+          const key = isEncoded ? decodeURIComponent(listed.replaceAll('+', '%20')) : listed;
+          return {
+            key: key.slice(prefix.length),
+            bytes: Number(field(object, 'Size')),
+            tag: unquoted(field(object, 'ETag')),
+          };
+        },
+      );
       const isCut = field(text, 'IsTruncated') === 'true';
       const next = isCut ? field(text, 'NextContinuationToken') : undefined;
       if (next !== undefined && (next === '' || next === token)) {
@@ -125,8 +158,7 @@ export class S3Client {
         );
       }
       token = next;
-    } while (token !== undefined && after === undefined);
-    return objects;
+    } while (token !== undefined);
   }
 
   /** Reads a text. An empty response counts only with a tag, which shows that the object itself is empty. */
@@ -247,7 +279,7 @@ export class S3Client {
     key: string | undefined,
     { isSuccess, ...options }: RequestOptions,
   ): Promise<S3Response> {
-    const { prefix, transport } = this.#options;
+    const { prefix, transport, attempts = ATTEMPTS } = this.#options;
     const request: S3Request = {
       method,
       key: key === undefined ? undefined : `${prefix}${key}`,
@@ -256,7 +288,7 @@ export class S3Client {
       ...options,
     };
     for (let attempt = 1; ; attempt++) {
-      const isLast = attempt === ATTEMPTS;
+      const isLast = attempt === attempts;
       const response = await transport.send(request).catch((error: unknown) => {
         options.signal?.throwIfAborted();
         if (isLast) throw this.#unreachable(error);

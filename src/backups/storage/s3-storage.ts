@@ -1,5 +1,5 @@
 import { basename, join } from 'node:path';
-import type { FileInfo } from '../../common/base/index.ts';
+import { type FileInfo, newestBackup } from '../../common/base/index.ts';
 import { inParallel } from '../../common/platform/index.ts';
 import { encryptedBytes } from './encrypted-files.ts';
 import { backupName, MANIFEST, type Manifest, manifestText, UPLOAD_PLAN } from './manifest.ts';
@@ -31,6 +31,10 @@ export class S3Storage implements BackupStorage {
     return foldersOf(await this.#client.list(signal));
   }
 
+  folderNames(signal?: AbortSignal): Promise<readonly string[]> {
+    return this.#client.listFolders(signal);
+  }
+
   async folder(
     name: string,
     signal?: AbortSignal,
@@ -55,8 +59,11 @@ export class S3Storage implements BackupStorage {
   }
 
   async versions(folder: string, signal?: AbortSignal): Promise<ReadonlyMap<string, FileVersion>> {
-    // Only the newest backup is verified, and names sort by time.
-    for (const key of this.#written.keys()) if (key < folder) this.#written.delete(key);
+    // Only the newest backup is verified. The next one may be being uploaded.
+    for (const key of this.#written.keys()) {
+      const [owner] = key.split('/');
+      if (owner !== folder && newestBackup([owner, folder]) === folder) this.#written.delete(key);
+    }
     const files = new Map<string, FileVersion>();
     for (const { key, bytes, tag } of await this.#client.list(signal, `${folder}/`)) {
       const isAsWritten = tag !== '' && tag === this.#written.get(key);

@@ -1,7 +1,12 @@
+import { ignore } from '../../common/base/index.ts';
 import type { BackupSchedule } from '../options.ts';
 import { MANIFEST, type Manifest, parseManifest } from './manifest.ts';
+import { ignoreUnreadable } from './unreadable.ts';
 
-export type StorageOptions = Pick<BackupSchedule, 'to' | 's3' | 'encryptionKey'>;
+export interface StorageOptions extends Pick<BackupSchedule, 'to' | 's3' | 'encryptionKey'> {
+  /** See `S3ClientOptions.attempts`. */
+  readonly attempts?: number | undefined;
+}
 
 /** A subfolder of the backup directory or bucket. It may or may not be a backup. */
 export interface BackupFolder {
@@ -31,6 +36,8 @@ export interface BackupStorage {
   mount?(): Promise<string>;
   /** Lists all folders in the backup directory or bucket. Files outside of a folder are ignored. */
   folders(signal?: AbortSignal): Promise<readonly BackupFolder[]>;
+  /** Lists only the names of the folders, so its cost does not grow with the number of databases or log files. */
+  folderNames(signal?: AbortSignal): Promise<readonly string[]>;
   /**
    * Lists the files of one backup folder; undefined = it does not exist. With `after`, the listing may be partial: it
    * need only contain the first of the Raft log files and the manifest whose names sort after `after`.
@@ -85,12 +92,32 @@ export async function readManifest(
   return parseManifest(await storage.text(folder, MANIFEST, signal), folder);
 }
 
+/** Like `readManifest`, but returns undefined if the manifest is damaged, or waiting would not make it readable. */
+export function usableManifest(
+  storage: BackupStorage,
+  folder: string,
+  signal: AbortSignal | undefined,
+): Promise<Manifest | undefined> {
+  const reading = readManifest(storage, folder, signal);
+  return reading.catch(ignore('BACKUP_DAMAGED')).catch(ignoreUnreadable);
+}
+
+/** Whether a folder has its manifest. Unlike a listing of all its files, this is cheap. */
+export async function isPublished(
+  storage: BackupStorage,
+  folder: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const listed = await storage.folder(folder, signal, MANIFEST.slice(0, -1));
+  return listed?.files.has(MANIFEST) === true;
+}
+
 /** Like `readManifest`, but returns undefined if the storage does not have that backup. */
 export async function findManifest(
   storage: BackupStorage,
   folder: string,
   signal: AbortSignal,
 ): Promise<Manifest | undefined> {
-  const isThere = (await storage.folder(folder, signal))?.files.has(MANIFEST) === true;
+  const isThere = await isPublished(storage, folder, signal);
   return isThere ? await readManifest(storage, folder, signal) : undefined;
 }

@@ -1,4 +1,4 @@
-import { ignore, QuorateError } from '../../common/base/index.ts';
+import { codeOf, QuorateError } from '../../common/base/index.ts';
 
 /** S3_FAILED because the credentials lack a permission, or the object is in cold storage. */
 export class AccessRefused extends QuorateError {}
@@ -8,5 +8,9 @@ export class AccessRefused extends QuorateError {}
  * that can still be written must get its backups, even if the earlier ones cannot be read.
  */
 export function ignoreUnreadable(error: unknown): undefined {
-  return error instanceof AccessRefused ? undefined : ignore('EACCES', 'EPERM', 'EIO')(error);
+  if (error instanceof AccessRefused) return undefined;
+  // A directory reports some errors of the operating system as the cause of FILE_FAILED.
+  const cause = error instanceof QuorateError && error.code === 'FILE_FAILED' ? error.cause : error;
+  if (['EACCES', 'EPERM', 'EIO'].includes(codeOf(cause))) return undefined;
+  throw error;
 }

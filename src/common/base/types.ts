@@ -49,6 +49,8 @@ export interface BackupReport {
    * if the member has no data, does not archive the log, or runs an older release.
    */
   readonly lagMs?: number | undefined;
+  /** A restore has all writes up to this log index, as far as this member has seen. Missing up to release 0.5.0. */
+  readonly archivedIndex?: number | undefined;
   /** The directory or bucket to which this member writes backups. Older releases omit this and later fields. */
   readonly place?: string | undefined;
   /** Whether this member would archive the log beside the backups; false with `--backup-log off`. */

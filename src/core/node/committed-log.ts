@@ -129,8 +129,10 @@ export async function readLogEvidence(node: MarkingNode, upTo: number): Promise<
     if (entries.length === 0) next++;
     for (const entry of entries) checksums.set(next++, entryChecksum(entry));
   }
-  const isCompacted = upTo > 0 && upTo <= applied && !checksums.has(upTo);
-  const archived = isCompacted ? await ARCHIVED_FILE.load(node.options.disk) : undefined;
+  const needsRecord = upTo <= applied && !checksums.has(upTo);
+  const archived = needsRecord
+    ? await node.archivedWrites.run(() => ARCHIVED_FILE.load(node.options.disk))
+    : undefined;
   return { applied, checksums, commitMs, archived, recoveredAt: recoveryIndex(node) };
 }
 

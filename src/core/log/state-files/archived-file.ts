@@ -1,13 +1,26 @@
-import { format, INTEGER, struct } from '../../../common/wire/index.ts';
+import { DecodeError } from '../../../common/base/index.ts';
+import { type Field, INTEGER, struct, U32 } from '../../../common/wire/index.ts';
 import { RecordFile } from './record-file.ts';
 
-/** Identifies a file of the archived log by the last index and the time in its name. */
+/** Identifies a file of the archived log by the last index and the time in its name, and by its content. */
 export interface ArchivedFile {
   readonly last: number;
   readonly time: number;
+  /** CRC-32 of the file before encryption; 0 = unknown, as in format 1. */
+  readonly checksum: number;
 }
 
-const RECORD = struct({ format: format('archived', 1), last: INTEGER, time: INTEGER });
+const FORMAT = 2;
+/** Format 1 has a format number of 8 bytes and no checksum. The lengths are equal, so each can overwrite the other. */
+const FIELDS = struct({ format: U32, checksum: U32, last: INTEGER, time: INTEGER });
+const RECORD: Field<ArchivedFile> = {
+  write: (writer, file) => FIELDS.write(writer, { ...file, format: FORMAT }),
+  read: (reader) => {
+    const { format, ...file } = FIELDS.read(reader);
+    if (format > FORMAT) throw new DecodeError(`unknown archived format ${format}`);
+    return file;
+  },
+};
 
 /** The last file that this node has archived. It outlasts the entries in that file, but not a revert of the disk. */
 export const ARCHIVED_FILE: RecordFile<ArchivedFile> = new RecordFile('quorate-archived', RECORD);

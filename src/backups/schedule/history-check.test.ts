@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import { WrittenArchive } from '../../../test/support/backups/written-archive.ts';
+import { crc32 } from '../../common/wire/index.ts';
+import type { LogEvidence } from '../../core/node/index.ts';
+import { backupName } from '../storage/manifest.ts';
+import type { ClaimResult, Claims } from './claims.ts';
+import { HistoryCheck } from './history-check.ts';
+import { hostPlatform } from './host-platform.ts';
+import type { BackupContext } from './make-backup.ts';
+
+/** A lone node whose archive ends at entry 20, which has left its log. */
+function compactedNode() {
+  const archive = new WrittenArchive();
+  const { storage } = archive;
+  const backup = archive.addBackup(2);
+  const checksum = crc32(archive.addLog(backup, 'a', 3, 20));
+  let evidence: Partial<LogEvidence> = {};
+  const context: unknown = {
+    storage,
+    platform: hostPlatform(storage.url, storage),
+    node: { logEvidence: async () => ({ applied: 90, checksums: new Map(), ...evidence }) },
+    log: () => undefined,
+  };
+  const claims: Partial<Claims> = { beginLine: async (_, name) => name };
+  const history = new HistoryCheck(context as BackupContext, claims as Claims, async () => []);
+  const lineWith = async (given: Partial<LogEvidence>): Promise<string> => {
+    evidence = given;
+    const claim = { cluster: 'one', last: { name: backupName(backup) } } as ClaimResult;
+    return (await history.chooseLine(claim, new AbortController().signal)).cluster;
+  };
+  return { lineWith, archived: { last: 20, time: 20_000, checksum } };
+}
+
+test('a recovery is remembered after a snapshot has erased its trace (LINE)', async () => {
+  expect(await compactedNode().lineWith({})).toBe('oneline2');
+  const { lineWith } = compactedNode();
+  expect(await lineWith({ recoveredAt: 80 })).toBe('one');
+  expect(await lineWith({})).toBe('one');
+});
+
+test.each([
+  ['the same content', {}, 'one'],
+  ['no checksum, as from 0.5.0', { checksum: 0 }, 'one'],
+  ['the same name, but other content', { checksum: 1 }, 'oneline2'],
+])('the record of the last archived file has %s', async (_, change, line) => {
+  const { lineWith, archived } = compactedNode();
+  expect(await lineWith({ archived: { ...archived, ...change } })).toBe(line);
+});
