@@ -104,7 +104,7 @@ export class FinalUpload {
       this.#allow(FAILING_MS + content.length / BYTES_PER_MS);
       await storage.write(tail.folder, name, content, signal, tail.key);
       this.#failure = undefined;
-      this.#allow(FAILING_MS);
+      this.#allow(TOTAL_MS);
       node.recordArchived(recordOf(name, content));
       last = file.last;
     }

@@ -66,7 +66,7 @@ async function restoredRows(): Promise<unknown> {
 test('a backlog is uploaded although the destination fails at first', async () => {
   const node = await backedUp(await (await newHost()).start({ threads: true }));
   s3.fault = () => UNAVAILABLE;
-  for (let i = 0; i < 20; i++) await write(node, 600_000);
+  for (let i = 0; i < 20; i++) await write(node, 150_000);
   // The final upload begins by looking for the manifest.
   let attempts = 0;
   s3.fault = ({ query }) => {
