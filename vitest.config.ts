@@ -16,6 +16,8 @@ const ORACLES = [
   'test/paths/paths.test.ts',
   'test/paths/stray-writes.test.ts',
 ];
+/** In the long tier, these run again with a node from another copy of the package (test/support/adapters/test-node.ts). */
+const ADAPTERS = 'src/adapters/**/*.test.ts';
 
 const V8_FLAGS = [
   // Nearly all that tests allocate is garbage at once. With V8's usual heap, collecting it takes long.
@@ -56,7 +58,13 @@ export default defineConfig({
           hookTimeout: 180_000,
         },
       },
-      { test: { ...SHARED, name: 'long', include: [LONG_TESTS, ...(IS_SEARCH ? [] : ORACLES)] } },
+      {
+        test: {
+          ...SHARED,
+          name: 'long',
+          include: [LONG_TESTS, ...(IS_SEARCH ? [] : [...ORACLES, ADAPTERS])],
+        },
+      },
     ],
   },
 });

@@ -1,11 +1,14 @@
 /**
- * The main entry point: `startNode` embeds a node in this process, `connect` opens a client for a remote cluster, and
- * `defineMigrations` declares schema migrations. docs/build/queries.md shows how to run SQL.
+ * The main entry point: `openDatabase` opens an application's database as its environment says. For more control,
+ * `startNode` embeds a node in this process, `connect` opens a client for a remote cluster, and `defineMigrations`
+ * declares schema migrations. docs/build/queries.md shows how to run SQL.
  * @module quorate
  */
 
 export { restoreCluster } from './app/directories/restore-cluster.ts';
 export { type ApplicationServer, shutDownOnSignal } from './app/node-handle/shut-down.ts';
+export { openDatabase } from './app/open/open-database.ts';
+export type { ApplicationDatabase, OpenOptions } from './app/open/open-options.ts';
 export type {
   BackupSchedule,
   LogRecord,

@@ -10,11 +10,10 @@ import {
   type Database,
   type QuorateNode,
   quorateErrorOf,
-  startNode,
   type Transaction,
   type TransactionMode,
 } from '../../dist/index.js';
-import { startTestNode } from '../../test/support/adapters/test-node.ts';
+import { startNode, startTestNode } from '../../test/support/adapters/test-node.ts';
 import { withResolvers } from '../common/base/index.ts';
 
 /* A transfer whose debit runs in a transaction, and whose credit runs outside of it by mistake. */

@@ -1,7 +1,8 @@
 import type { Cluster, Database } from '../client/public.ts';
 import { checkOption, isError, type OptionRule } from '../common/base/index.ts';
 import { inParallel } from '../common/platform/index.ts';
-import { type ConnectOptions, openClient } from './connect.ts';
+import { openClient } from './cluster-client.ts';
+import type { ConnectOptions } from './connect.ts';
 
 /** Default number of databases processed in parallel. More would only queue up at the leader. */
 const PARALLEL = 8;

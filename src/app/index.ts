@@ -1,7 +1,8 @@
 export { makeTemporary, timeLimit } from '../common/platform/index.ts';
 export { missingText } from '../core/offline/index.ts';
 export { directoryAddress } from '../host/index.ts';
-export { type ClusterClient, type ConnectOptions, connect, openClient } from './connect.ts';
+export { type ClusterClient, openClient } from './cluster-client.ts';
+export { type ConnectOptions, connect } from './connect.ts';
 export { credentialSources } from './credentials/credential-files.ts';
 export { type DumpResult, dumpDatabase } from './directories/dump-database.ts';
 export { type InspectedDirectory, inspectDirectory } from './directories/inspect.ts';
@@ -21,8 +22,19 @@ export { checkStandardError, recordText } from './logging.ts';
 export { RoleManager } from './members/role-manager.ts';
 export { DEFAULT_DIRECTORY, readNodeOptions } from './node-options/declarations.ts';
 export { flagsIn } from './node-options/flags.ts';
-export { NODE_VARIABLES, type NodeExtras, nodeExtrasOf, tokenSources } from './node-variables.ts';
+export { openConfiguredClient } from './open/configured-client.ts';
+export { startConfiguredNode, takeOverNode } from './open/configured-node.ts';
 export type { LogRecord, NodeOptions, QuorateNode, S3Options } from './options.ts';
 export { READY_MS, startWatchingNode } from './running-node.ts';
 export { startingWork } from './start/starting-answer.ts';
 export { startNode } from './start-node.ts';
+export {
+  type ClusterSettings,
+  clusterSettingsOf,
+  consistencyOf,
+  type Environment,
+  type NodeSettings,
+  TLS_FILES,
+  variablesOf,
+} from './variables/cluster-variables.ts';
+export { NODE_VARIABLES } from './variables/node-variables.ts';

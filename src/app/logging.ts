@@ -36,6 +36,11 @@ export function logOrDrop(sink: LogSink, record: LogRecord, dropped: () => void)
   }
 }
 
+/** Returns a sink that drops what `sink` cannot write, for callers that have no metrics in which to count that. */
+export function withoutFailures(sink: LogSink): LogSink {
+  return (record) => logOrDrop(sink, record, () => undefined);
+}
+
 /** Maximum length of a logged message or field. Longer ones lose their middle, since the end often has advice. */
 const SHOWN_CHARACTERS = 1_000;
 

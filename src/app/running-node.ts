@@ -62,6 +62,17 @@ export const READY_MS = 60_000;
 const CLOSE_MS_MAX = 60_000;
 /** Default grace period of a node that closes without a handover, which is meant to be quick. */
 const ABRUPT_GRACE_MS = 1_000;
+/** How long an exiting process waits for its node to hand over, and how much longer for it to archive its log, in ms. */
+const EXIT_MS = 5_000;
+const EXIT_ARCHIVE_MS = 22_000;
+
+/** A node as Quorate's own programs see it. */
+export interface WatchingNode extends QuorateNode {
+  /** Like `ready`, but without a time limit, and regardless of migrations. */
+  readyAsMember(): Promise<void>;
+  /** Hands over and closes synchronously, for the event 'exit' of the process. */
+  closeAtExit(): void;
+}
 
 /**
  * Like `startNode`, for Quorate's own programs: the node also reloads its credentials when their files change, and
@@ -71,7 +82,7 @@ export async function startWatchingNode(
   given: NodeOptions | TemporaryNodeOptions,
   sources: readonly CredentialSource[],
   share?: (replica: SharedReplica) => void,
-): Promise<QuorateNode> {
+): Promise<WatchingNode> {
   const options = checkedOptions(given);
   const { signal, log = standardErrorSink, rows: _rows, http: _http, backup, ...rest } = options;
   const tls = options.tls && new LiveCredentials(options.tls);
@@ -151,6 +162,11 @@ export async function startWatchingNode(
   }
 }
 
+interface ReadyOptions {
+  readonly signal?: AbortSignal;
+  readonly timeoutMs?: number;
+}
+
 interface NodeParts {
   readonly handle: NodeServerHandle;
   readonly emitter: NodeEmitter;
@@ -162,7 +178,7 @@ interface NodeParts {
   readonly log: Logger;
 }
 
-class RunningNode implements QuorateNode {
+class RunningNode implements WatchingNode {
   readonly id: bigint;
   readonly address: string;
   readonly #parts: NodeParts;
@@ -246,7 +262,15 @@ class RunningNode implements QuorateNode {
     if (refusal !== undefined) throw refusal;
   }
 
-  async ready(options: { signal?: AbortSignal; timeoutMs?: number } = {}): Promise<void> {
+  ready(options: ReadyOptions = {}): Promise<void> {
+    return this.#ready(options, this.#readiness);
+  }
+
+  readyAsMember(): Promise<void> {
+    return this.#ready({ timeoutMs: Number.POSITIVE_INFINITY }, new InstanceReadiness());
+  }
+
+  async #ready(options: ReadyOptions, application: InstanceReadiness): Promise<void> {
     const startedAt = systemClock.now();
     for (;;) {
       options.signal?.throwIfAborted();
@@ -256,7 +280,7 @@ class RunningNode implements QuorateNode {
       const status = await this.status();
       const own = nodeReadiness(status);
       const isMember = own.state === 'serving';
-      const { readiness, refusal } = this.#readiness.awaited;
+      const { readiness, refusal } = application.awaited;
       if (isMember && refusal !== undefined) throw refusal;
       const { state, reason } = isMember ? readiness : own;
       // Migrations may take as long as they need, unless the caller sets a limit.
@@ -310,6 +334,10 @@ class RunningNode implements QuorateNode {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  closeAtExit(): void {
+    this.#parts.handle.closeAtExit?.(EXIT_MS + (this.#backups === undefined ? 0 : EXIT_ARCHIVE_MS));
   }
 
   /** Drains from the outside in: HTTP and this process's own calls need the node, and the node serves other clients. */

@@ -1,95 +1,37 @@
-import { readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { NODE_VARIABLES, type NodeExtras, nodeExtrasOf } from '../app/index.ts';
+import {
+  type ClusterSettings,
+  clusterSettingsOf,
+  consistencyOf,
+  type Environment,
+  NODE_VARIABLES,
+  variablesOf,
+} from '../app/index.ts';
 import {
   CLAIMS_DATABASE,
   FILES_DATABASE,
   isInternalDatabase,
   isNewNameAllowed,
-  parseAddress,
   QuorateError,
-  sameAddress,
-  settingsText,
 } from '../common/base/index.ts';
-import { Credentials } from '../common/platform/index.ts';
-import type { TlsOptions, TlsTrust } from '../common/platform/public.ts';
-import { checkTokenPath, clientTokenIn, UsageError } from '../settings/index.ts';
 
-export interface NodeSettings extends NodeExtras {
-  readonly dir: string;
-  readonly address: string;
-  readonly peers: string[] | undefined;
-  readonly tls?: TlsOptions | undefined;
-}
-
-/** Where the data is, as the environment variables say. */
-export interface Settings {
-  /** The cluster's addresses. With an embedded node, its own comes first. */
-  readonly servers: readonly string[];
-  readonly node: NodeSettings | undefined;
-  readonly tls: TlsOptions | TlsTrust | undefined;
-  readonly token: string | undefined;
+/** Where the data is, and where the instances coordinate, as the environment variables say. */
+export interface Settings extends ClusterSettings {
   /** The databases with the records of the files, and with the locks of the instances. */
   readonly filesDatabase: string;
   readonly locksDatabase: string;
   readonly consistency: 'linearizable' | 'lease' | 'session';
-  /** The variables that are set, except QUORATE_TOKEN, with absolute paths, so that they mean the same in any working directory. */
-  readonly variables: Readonly<Record<string, string>>;
 }
-
-type Environment = Readonly<Record<string, string | undefined>>;
-
-/** The variable for each TLS option. */
-export const TLS_FILES = { cert: 'QUORATE_CERT', key: 'QUORATE_KEY', ca: 'QUORATE_CA' } as const;
-const PATHS = [
-  'QUORATE_DIR',
-  'QUORATE_TOKEN_FILE',
-  ...Object.values(TLS_FILES),
-  ...NODE_VARIABLES.filter(({ isPath }) => isPath).map(({ name }) => name),
-];
-const EMBEDDING = ['QUORATE_DIR', 'QUORATE_ADDRESS', 'QUORATE_PEERS'];
-const NODE_EXTRAS = NODE_VARIABLES.map(({ name }) => name);
-const NAMES = [
-  'QUORATE_SERVERS',
-  'QUORATE_ADDRESS',
-  'QUORATE_PEERS',
-  'QUORATE_CONSISTENCY',
-  'QUORATE_STATE_DATABASE',
-];
 
 /** Throws QuorateError OPTIONS if the variables are incomplete, invalid or contradictory, and BAD_CERTIFICATE. */
 export function settingsOf(environment: Environment): Settings {
-  const variables = variablesOf(environment);
-  const { servers, node } = clusterOf(variables);
-  const token = tokenOf(environment.QUORATE_TOKEN?.trim(), variables.QUORATE_TOKEN_FILE);
-  if (token !== undefined && node !== undefined) {
-    throw invalid(
-      'a token cannot restrict a node in this process, which has all the data: unset QUORATE_TOKEN and QUORATE_TOKEN_FILE, or use QUORATE_SERVERS in place of QUORATE_DIR',
-    );
-  }
-  const tls = tlsOf(variables, token !== undefined);
-  const state = stateDatabaseOf(variables, token !== undefined);
+  const cluster = clusterSettingsOf(environment);
+  const state = stateDatabaseOf(cluster.variables, cluster.token !== undefined);
   return {
-    servers,
-    node: node && tls?.cert !== undefined ? { ...node, tls } : node,
-    tls,
-    token,
+    ...cluster,
     filesDatabase: state ?? FILES_DATABASE,
     locksDatabase: state ?? CLAIMS_DATABASE,
-    consistency: consistencyOf(variables),
-    variables,
+    consistency: consistencyOf(cluster.variables) ?? 'linearizable',
   };
-}
-
-/** Returns the variables that are set, with absolute paths. */
-function variablesOf(environment: Environment): Settings['variables'] {
-  const variables: Record<string, string> = {};
-  for (const name of [...NAMES, ...PATHS, ...NODE_EXTRAS]) {
-    const value = environment[name]?.trim();
-    if (value)
-      variables[name] = PATHS.includes(name) && !value.includes('://') ? resolve(value) : value;
-  }
-  return variables;
 }
 
 /** Whether the variables say where the cluster is. A process manager or a `.env` file may still be about to set them. */
@@ -102,101 +44,11 @@ export function namesCluster(environment: Environment): boolean {
 
 /** A node that has started before the application loaded its `.env` would lack its backups or its encryption. */
 export function refuseLateVariables({ variables }: Settings, environment: Environment): void {
-  const late = NODE_EXTRAS.find((name) => environment[name]?.trim() && !(name in variables));
+  const late = NODE_VARIABLES.find(({ name }) => environment[name]?.trim() && !(name in variables));
   if (late === undefined) return;
   throw invalid(
-    `${late} was set after the other variables had been read, so it has no effect: set it together with QUORATE_DIR`,
+    `${late.name} was set after the other variables had been read, so it has no effect: set it together with QUORATE_DIR`,
   );
-}
-
-function clusterOf(variables: Environment): Pick<Settings, 'servers' | 'node'> {
-  const servers = addressesOf(variables, 'QUORATE_SERVERS');
-  const embedding = [...EMBEDDING, ...NODE_EXTRAS].find((name) => name in variables);
-  if (embedding === undefined) {
-    if (servers !== undefined) return { servers, node: undefined };
-    throw invalid(
-      'no cluster is configured: set QUORATE_SERVERS=HOST:PORT,… to use a cluster elsewhere, or QUORATE_DIR and QUORATE_ADDRESS (and QUORATE_PEERS) to run a node in this process',
-    );
-  }
-  if (servers !== undefined) {
-    throw invalid(
-      `QUORATE_SERVERS and ${embedding} are both set: keep the first to use a cluster elsewhere, or the second to run a node in this process`,
-    );
-  }
-  const dir = variables.QUORATE_DIR;
-  const [address, ...surplus] = addressesOf(variables, 'QUORATE_ADDRESS') ?? [];
-  if (dir === undefined || address === undefined) {
-    const missing = dir === undefined ? 'QUORATE_DIR' : 'QUORATE_ADDRESS';
-    throw invalid(
-      `${embedding} is set, but ${missing} is not: a node in this process needs its data directory in QUORATE_DIR and its HOST:PORT in QUORATE_ADDRESS`,
-    );
-  }
-  if (surplus.length > 0) {
-    throw invalid('QUORATE_ADDRESS must be one HOST:PORT: list all nodes in QUORATE_PEERS');
-  }
-  const peers = addressesOf(variables, 'QUORATE_PEERS');
-  const others = peers?.filter((peer) => !sameAddress(peer, address)) ?? [];
-  return {
-    servers: [address, ...others],
-    node: { dir, address, peers, ...nodeExtrasOf(variables, dir) },
-  };
-}
-
-function addressesOf(variables: Environment, name: string): string[] | undefined {
-  const addresses = variables[name]?.split(/[\s,]+/).filter((address) => address !== '');
-  for (const address of addresses ?? []) {
-    try {
-      parseAddress(address);
-    } catch {
-      throw invalid(`${name} contains "${address}", which is not an address of the form HOST:PORT`);
-    }
-  }
-  return addresses?.length === 0 ? undefined : addresses;
-}
-
-function contentOf(file: string, variable: string): string {
-  try {
-    return settingsText(readFileSync(file));
-  } catch (error) {
-    throw invalid(`the file in ${variable} cannot be read: ${(error as Error).message}`);
-  }
-}
-
-function tokenOf(text: string | undefined, file: string | undefined): string | undefined {
-  if (text && file !== undefined)
-    throw invalid('QUORATE_TOKEN and QUORATE_TOKEN_FILE are both set: keep one of them');
-  try {
-    if (file === undefined) return text ? clientTokenIn(text, 'QUORATE_TOKEN') : undefined;
-    const variable = 'QUORATE_TOKEN_FILE';
-    return clientTokenIn(
-      contentOf(checkTokenPath(file, variable), variable),
-      `the file in ${variable}`,
-    );
-  } catch (error) {
-    throw error instanceof UsageError ? invalid(error.message) : error;
-  }
-}
-
-function tlsOf(variables: Environment, hasToken: boolean): Settings['tls'] {
-  const [cert, key, ca] = [TLS_FILES.cert, TLS_FILES.key, TLS_FILES.ca].map((name) => {
-    const file = variables[name];
-    return file === undefined ? undefined : contentOf(file, name);
-  });
-  let tls: TlsOptions | TlsTrust;
-  if (cert !== undefined && key !== undefined) tls = { cert, key, ca };
-  else if ((cert ?? key) !== undefined || (ca !== undefined && !hasToken))
-    throw invalid(
-      'TLS needs both QUORATE_CERT and QUORATE_KEY, or else QUORATE_CA and QUORATE_TOKEN',
-    );
-  else if (ca !== undefined) tls = { ca };
-  else if (!hasToken) return undefined;
-  else
-    throw invalid(
-      "a token is never sent without TLS: set QUORATE_CA to the file with the cluster's certificate or its CA",
-    );
-  // A node or client would check the files too, but its errors would name options that a program here cannot set.
-  new Credentials(tls, TLS_FILES);
-  return tls;
 }
 
 /** A token cannot use the internal databases, since they are shared by all applications of the cluster. */
@@ -209,14 +61,6 @@ function stateDatabaseOf(variables: Environment, hasToken: boolean): string | un
   }
   if (name === undefined || (isNewNameAllowed(name) && !isInternalDatabase(name))) return name;
   throw invalid(`QUORATE_STATE_DATABASE is "${name}", which is not a valid name for a database`);
-}
-
-function consistencyOf(variables: Environment): Settings['consistency'] {
-  const level = variables.QUORATE_CONSISTENCY ?? 'linearizable';
-  if (level === 'linearizable' || level === 'lease' || level === 'session') return level;
-  // A SQLite connection reads its own writes, which 'local' alone does not promise.
-  if (level === 'local') return 'session';
-  throw invalid(`QUORATE_CONSISTENCY is "${level}", but must be linearizable, lease or session`);
 }
 
 function invalid(message: string): QuorateError {

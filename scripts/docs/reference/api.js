@@ -25,10 +25,12 @@ const OBJECTS = {
 };
 /** These come first on their pages. The other names follow in alphabetical order. */
 const FIRST = [
+  'openDatabase',
   'startNode',
   'connect',
   'migrationsFromFolder',
   'defineMigrations',
+  'OpenOptions',
   'NodeOptions',
   'ConnectOptions',
   'DatabaseOptions',

@@ -1,7 +1,8 @@
 import { type Connector, createDatabase } from 'db0';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { quorateConnector } from '../../../dist/adapters/db0/index.js';
-import { type QuorateNode, startNode } from '../../../dist/index.js';
+import type { QuorateNode } from '../../../dist/index.js';
+import { startNode } from '../../../test/support/adapters/test-node.ts';
 
 let node: QuorateNode;
 

@@ -1,7 +1,8 @@
 import type * as core from '@libsql/core/api';
 import { afterAll, beforeAll, beforeEach, expect, expectTypeOf, test, vi } from 'vitest';
 import { type Client, createClient, type IntMode } from '../../../dist/adapters/libsql/index.js';
-import { QuorateError, type QuorateNode, startNode } from '../../../dist/index.js';
+import { QuorateError, type QuorateNode } from '../../../dist/index.js';
+import { startNode } from '../../../test/support/adapters/test-node.ts';
 
 let node: QuorateNode;
 let client: Client;

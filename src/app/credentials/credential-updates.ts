@@ -1,20 +1,15 @@
 import { type Logger, QuorateError, sameAddress, TaskQueue } from '../../common/base/index.ts';
 import {
-  backgroundClock,
   type Credentials,
   checkAsMember,
   type LiveCredentials,
-  sleep,
 } from '../../common/platform/index.ts';
 import type { HttpPort } from '../http-port.ts';
 import type { Measurements } from '../monitoring/measurements.ts';
 import type { NodeServerHandle } from '../node-server/node-server-handle.ts';
 import { checkCredentialOptions } from '../option-checks/option-rules.ts';
 import type { NodeCredentials } from '../options.ts';
-import { type CredentialSource, WatchedCredentials } from './watched-credentials.ts';
-
-const POLL_MS = 500;
-const NOT_RELOADED = 'a certificate or token file cannot be reloaded, so the old one stays in use';
+import { type CredentialSource, watchCredentials } from './watched-credentials.ts';
 
 /** Everything in a running node that uses or shows its credentials. */
 export interface CredentialUsers {
@@ -78,18 +73,13 @@ export class CredentialUpdates {
   /** Reloads the credentials whenever their files change, and reports files that cannot be used, until `close`. */
   async watch(sources: readonly CredentialSource[]): Promise<void> {
     const { handle, log } = this.#users;
-    const watched = sources.map((source) => new WatchedCredentials(source));
-    let reported: string | undefined;
-    for (;;) {
-      await sleep(backgroundClock, POLL_MS);
-      if (this.#isClosed) return;
-      for (const each of watched) await each.poll((credentials) => this.update(credentials));
-      const problem = watched.flatMap((each) => each.problem ?? []).join('; ') || undefined;
-      if (problem === reported || this.#isClosed) continue;
-      reported = problem;
-      if (problem !== undefined) log('error', `${NOT_RELOADED}: ${problem}`);
-      await handle.updateProfile({ credentialsProblem: problem }).catch(() => undefined);
-    }
+    await watchCredentials(sources, {
+      log,
+      apply: (credentials) => this.update(credentials),
+      isClosed: () => this.#isClosed,
+      report: (credentialsProblem) =>
+        handle.updateProfile({ credentialsProblem }).catch(() => undefined),
+    });
   }
 
   close(): void {

@@ -18,8 +18,10 @@ interface OpenSchema {
 export class InstanceReadiness {
   #schemas: readonly OpenSchema[] = [];
 
+  /** Replaces the earlier migrations of the same handle, which a hot reload has closed. */
   add(opened: OpenSchema): void {
-    this.#schemas = [...this.#schemas, opened];
+    const others = this.#schemas.filter(({ database }) => database !== opened.database);
+    this.#schemas = [...others, opened];
   }
 
   of(status: NodeStatus): Readiness {

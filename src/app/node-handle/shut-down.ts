@@ -24,7 +24,7 @@ export interface ApplicationServer {
  * If the node stops by itself, as after a disk failure, the process exits with code 1, so that it gets restarted. An
  * application with further things to close should handle the signals itself, and call `node.close()` last.
  *
- * An application without a node passes the database from `connect` instead.
+ * Instead of a node, pass the database from `openDatabase` or `connect`.
  * @example
  * shutDownOnSignal(node, app.listen(3000));
  */

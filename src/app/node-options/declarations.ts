@@ -131,6 +131,7 @@ export const DECLARATIONS: {
     rule: ADDRESS,
     flags: { node: { '--bind HOST:PORT': 'address to listen on; default: --address' } },
     read: (input) => input.parsed('bind', checkAddress),
+    hasVariables: true,
     replacement: ({ bind }) => ({ '--bind': bind && 'HOST:PORT' }),
   },
   moved: {
@@ -204,6 +205,7 @@ export const DECLARATIONS: {
       },
     },
     read: (input) => input.quantity('election-timeout'),
+    hasVariables: true,
     replacement: ({ electionTimeoutMs }) => ({ '--election-timeout': electionTimeoutMs }),
     shared: (options) => ({ '--election-timeout': timersOf(options).electionTimeoutMs }),
   },

@@ -29,7 +29,16 @@ export interface ConsensusCalls
   started(): Identity & { readonly sqlite: SqliteSettings };
   joined(): Promise<[code: string, message: string] | undefined>;
   accept(port: MessagePort): void;
+  closeAtExit(request: ExitRequest): Promise<void>;
   confirm(question: ReadQuestion): Promise<LogIndex | undefined>;
+}
+
+/** Asks for a handover while the program's thread is blocked, and will never run its event loop again. */
+export interface ExitRequest {
+  /** Shared memory that is set to 1 when the node has closed. */
+  readonly done: Int32Array;
+  /** Gets all further log records, since the program's thread can read this port synchronously. */
+  readonly logPort: MessagePort;
 }
 
 /** A call that the program's thread sends to the consensus thread. */
@@ -55,6 +64,8 @@ export interface PlainError {
 
 /** After one thread of the node has died, the others have this long to stop, in ms. */
 const STOP_MS = 2_000;
+/** Time for the transactions of other processes when this one exits, in ms. */
+const EXIT_GRACE_MS = 1_000;
 
 const host = must(parentPort, 'not a worker thread');
 const post = (message: FromNodeServer, transfer: (ArrayBuffer | MessagePort)[] = []): void =>
@@ -77,11 +88,12 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
   if (!options.temporary) await startFileThread();
   const loaded = withResolvers<void>();
   const death = withResolvers<never>();
+  let sink = (record: LogRecord): void => post({ kind: 'log', record });
   const starting = startNodeServer(
     options,
     () => spawnSqlThreads(hostDirectories, options, loaded.resolve, death.reject),
     new SharedFreshness(freshness),
-    recordingLogger((record) => post({ kind: 'log', record })),
+    recordingLogger((record) => sink(record)),
     (event) => post({ kind: 'event', event }),
     data.hasVeto ? askVeto : undefined,
   );
@@ -101,6 +113,12 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
     accept: (port) => server.accept(new PipeConnection(port)),
     confirm: (question) => new Promise((done) => server.confirm(question, done)),
     close: (shutdown) => server.close(shutdown).catch(fail),
+    closeAtExit: async ({ done, logPort }) => {
+      sink = (record) => logPort.postMessage(record);
+      await server.close({ handover: true, graceMs: EXIT_GRACE_MS }).catch(fail);
+      Atomics.store(done, 0, 1);
+      Atomics.notify(done, 0);
+    },
   };
 }
 

@@ -1,4 +1,9 @@
-import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
+import {
+  MessageChannel,
+  type MessagePort,
+  receiveMessageOnPort,
+  type Worker,
+} from 'node:worker_threads';
 import {
   AssertionError,
   type Connection,
@@ -24,6 +29,7 @@ import { openPipe } from '../threads/pipe.ts';
 import type {
   ConsensusCalls,
   ConsensusThreadData,
+  ExitRequest,
   FromNodeServer,
   PlainError,
   ToNodeServer,
@@ -36,6 +42,8 @@ export interface NodeServerHandle extends Omit<NodeServer, 'accept'> {
   readonly pages: NodePages;
   readonly inProcess: HostedNode;
   dial(): Connection;
+  /** Closes a node that has its own threads, and blocks this thread meanwhile, for at most `limitMs`. */
+  closeAtExit?(limitMs: number): void;
 }
 
 type DialledServer = Omit<NodeServerHandle, 'pages' | 'inProcess'>;
@@ -122,6 +130,7 @@ export async function startThreaded(
       thread.call('accept', port, [port]).catch(() => connection.destroy());
       return connection;
     },
+    closeAtExit: (limitMs) => thread.closeAtExit(limitMs, log),
     status: () => thread.call('status'),
     report: () => thread.call('report'),
     logEvidence: (upTo) => thread.call('logEvidence', upTo),
@@ -149,6 +158,7 @@ class ConsensusThread {
   readonly #listener: (event: NodeEvent) => void;
   readonly #calls = new IdTable<Resolvers<unknown>>();
   #ending = false;
+  #isGone = false;
 
   constructor(
     data: ConsensusThreadData,
@@ -200,10 +210,28 @@ class ConsensusThread {
     const closed = this.call('close', shutdown);
     this.#ending = true;
     await closed.catch(() => undefined);
+    this.#isGone = true;
     await this.#worker.terminate();
   }
 
+  /** Also waits for a `close` that the process has begun and not awaited. */
+  closeAtExit(limitMs: number, log: LogSink): void {
+    if (this.#isGone) return;
+    const done = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+    const { port1: records, port2: logPort } = new MessageChannel();
+    const argument: ExitRequest = { done, logPort };
+    // Nobody will read the answer, so the request needs no number of its own.
+    this.#worker.postMessage(
+      { request: -1, call: 'closeAtExit', argument } satisfies ToNodeServer,
+      [logPort],
+    );
+    Atomics.wait(done, 0, 0, limitMs);
+    for (let next = receiveMessageOnPort(records); next; next = receiveMessageOnPort(records))
+      log(next.message);
+  }
+
   #died(reason: string): void {
+    this.#isGone = true;
     for (const call of this.#calls.values()) call.reject(new QuorateError('NODE_STOPPED', reason));
     this.#calls.clear();
     if (this.#ending) return;

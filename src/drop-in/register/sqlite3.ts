@@ -9,7 +9,7 @@ import {
   openInMemory,
   writeWithToken,
 } from '../../adapters/index.ts';
-import { type ClusterClient, openClient } from '../../app/index.ts';
+import { type ClusterClient, openConfiguredClient } from '../../app/index.ts';
 import { QuorateError, RESULT_CODES } from '../../common/base/index.ts';
 import { absolutePath } from '../../common/platform/index.ts';
 import {
@@ -108,8 +108,8 @@ async function open(path: string | undefined, mustExist: boolean): Promise<Opene
   noteOpened();
   const file = replicatedFile(path, mustExist, OPEN_MS);
   const name = resultOf<'admit'>(await Bridge.get().request('admit', [file]));
-  const { servers, tls, token, consistency } = file.settings;
-  client ??= openClient({ servers, tls, token, keepsAlive: false });
+  const { consistency } = file.settings;
+  client ??= openConfiguredClient(file.settings, { keepsAlive: false });
   const database = client.database(name, { consistency });
   const { standbyToken } = file.instance;
   if (standbyToken !== undefined) writeWithToken(database, standbyToken);

@@ -1,22 +1,19 @@
 import {
   type ClusterClient,
   directoryAddress,
-  openClient,
+  type NodeSettings,
+  openConfiguredClient,
   type QuorateNode,
   READY_MS,
   type SharedReplica,
-  startWatchingNode,
-  tokenSources,
+  startConfiguredNode,
+  takeOverNode,
 } from '../../app/index.ts';
 import type { Database } from '../../client/index.ts';
 import { QuorateError, sameAddress } from '../../common/base/index.ts';
-import { directoryUser, sleep, systemClock } from '../../common/platform/index.ts';
-import type { NodeSettings, Settings } from '../settings.ts';
+import type { Settings } from '../settings.ts';
 import { log } from '../standard-error.ts';
 import { LeaderWatch } from './leader-watch.ts';
-
-/** How often a process that found the data directory in use looks whether it has become free, in ms. */
-const TAKEOVER_MS = 500;
 
 /** A database, and the watch that limits how long its calls wait for a leader. */
 export interface WatchedDatabase {
@@ -47,13 +44,15 @@ export class ClusterAccess {
   }
 
   async #open(): Promise<{ source: QuorateNode | ClusterClient; watch: LeaderWatch }> {
-    const { node: wanted, servers, tls, token } = this.#settings;
+    const { node: wanted, servers } = this.#settings;
     const node = wanted && (await this.#start(wanted));
     if (wanted !== undefined && node === undefined) {
       await checkAddress(wanted);
-      this.#takeOver(wanted).catch(() => undefined);
+      takeOverNode(wanted.dir, () => this.#start(wanted), this.#closing.signal).catch(
+        () => undefined,
+      );
     }
-    const source = node ?? openClient({ servers, tls, token, log });
+    const source = node ?? openConfiguredClient(this.#settings, { log });
     return { source, watch: new LeaderWatch(source.cluster, servers) };
   }
 
@@ -63,26 +62,12 @@ export class ClusterAccess {
       this.#replica = replica;
     };
     const usesLease = this.#settings.consistency === 'lease';
-    const sources = tokenSources(this.#settings.variables, node);
-    this.#node = startWatchingNode(options, sources, usesLease ? share : undefined).catch(
-      (error: unknown) => {
-        if (!(error instanceof QuorateError)) throw error;
-        if (error.code === 'DIRECTORY_LOCKED') return undefined;
-        if (error.code !== 'INSECURE') throw error;
-        const text = `QUORATE_ADDRESS (${node.address}) is not a loopback address, so the node needs TLS: set QUORATE_CERT and QUORATE_KEY`;
-        throw new QuorateError('INSECURE', text);
-      },
+    this.#node = startConfiguredNode(
+      options,
+      this.#settings.variables,
+      usesLease ? share : undefined,
     );
     return this.#node;
-  }
-
-  /** The process that has the directory may be a script that ends first. This one then runs the node in its place. */
-  async #takeOver(node: NodeSettings): Promise<void> {
-    for (;;) {
-      await sleep(systemClock, TAKEOVER_MS, this.#closing.signal);
-      if ((await directoryUser(node.dir)) !== undefined) continue;
-      if ((await this.#start(node).catch(() => undefined)) !== undefined) return;
-    }
   }
 
   /** Throws the errors of `startNode`. The first call also waits until an embedded node has found its cluster. */

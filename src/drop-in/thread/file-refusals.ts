@@ -1,11 +1,12 @@
 /* The reasons why a file cannot be opened, each with its remedy. */
+
 import { fileURLToPath } from 'node:url';
+import { TLS_FILES } from '../../app/index.ts';
 import { type QuorateError, shellCommand, tlsPlaceholders } from '../../common/base/index.ts';
 import { cannotOpen } from '../../common/platform/index.ts';
 import { requireInstalled } from '../../host/index.ts';
 import { naming } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
-import { TLS_FILES } from '../settings.ts';
 
 export function sameDatabase(file: ReplicatedFile, other: string, name: string): QuorateError {
   const separating =

@@ -29,7 +29,7 @@ export class LiveCredentials {
   }
 
   /** Returns credentials that can replace the current ones without cutting this node off. Throws BAD_CERTIFICATE. */
-  check(options: TlsOptions): Credentials {
+  check(options: TlsOptions | TlsTrust): Credentials {
     const next = new Credentials(options);
     const refuse = (why: string): QuorateError =>
       new QuorateError('BAD_CERTIFICATE', `the new certificate ${why}`);

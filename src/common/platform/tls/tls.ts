@@ -39,10 +39,13 @@ export function openNetwork(
 }
 
 /** Returns a network for a client, whose connections do not keep the process from exiting. */
-export function openBackgroundNetwork(tls: TlsOptions | TlsTrust | undefined): Network {
+export function openBackgroundNetwork(
+  tls: TlsOptions | TlsTrust | LiveCredentials | undefined,
+): Network {
   const refused = (): void => undefined;
   if (tls === undefined) return new TcpNetwork(refused, false);
-  return new TlsNetwork(new LiveCredentials(tls), refused, LIMITS, false);
+  const credentials = tls instanceof LiveCredentials ? tls : new LiveCredentials(tls);
+  return new TlsNetwork(credentials, refused, LIMITS, false);
 }
 
 /** TLS over TCP as in dqlite (roles-and-app.md §7): no ALPN, and both sides show a certificate, or the client a token. */

@@ -1,10 +1,10 @@
-/* The flags of `quorate start` that a node inside an unchanged application takes from environment variables. */
-import { QuorateError } from '../common/base/index.ts';
-import { CommandInput, encryptionKeyOf, type Options, UsageError } from '../settings/index.ts';
-import { credentialSources } from './credentials/credential-files.ts';
-import type { CredentialSource } from './credentials/watched-credentials.ts';
-import { DECLARATIONS, readNodeOptions } from './node-options/declarations.ts';
-import type { NodeOptions } from './options.ts';
+/* The flags of `quorate start` that a node under `openDatabase` or `quorate/register` takes from environment variables. */
+import { QuorateError } from '../../common/base/index.ts';
+import { CommandInput, encryptionKeyOf, type Options, UsageError } from '../../settings/index.ts';
+import { credentialSources } from '../credentials/credential-files.ts';
+import type { CredentialSource } from '../credentials/watched-credentials.ts';
+import { DECLARATIONS, readNodeOptions } from '../node-options/declarations.ts';
+import type { NodeOptions } from '../options.ts';
 
 /** The options that come from variables. */
 export type NodeExtras = Partial<Omit<NodeOptions, 'dir' | 'address' | 'peers' | 'tls'>>;

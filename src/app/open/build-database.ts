@@ -1,0 +1,22 @@
+import { createClient } from '../../client/index.ts';
+import { notReady, QuorateError } from '../../common/base/index.ts';
+import { SystemRandom, systemClock } from '../../common/platform/index.ts';
+import type { ApplicationDatabase } from './open-options.ts';
+
+const REFUSAL =
+  "the database cannot be used during next build. Render this page on request: call await connection() from 'next/server' before the query";
+
+/**
+ * Returns a handle that adapters accept, but that has no network. A build evaluates modules in several workers, perhaps
+ * with the variables of production, so it must neither start a node nor apply a migration.
+ */
+export function databaseDuringBuild(name: string): ApplicationDatabase {
+  const client = createClient({
+    network: { dial: () => Promise.reject(new QuorateError('NOT_SUPPORTED', REFUSAL)) },
+    servers: ['127.0.0.1:1'],
+    clock: systemClock,
+    random: new SystemRandom(),
+    keepsAlive: false,
+  });
+  return Object.assign(client.database(name), { readiness: async () => notReady(REFUSAL) });
+}

@@ -1,0 +1,59 @@
+import { QuorateError } from '../../common/base/index.ts';
+import { startWatchingNode } from '../running-node.ts';
+import {
+  clusterSettingsOf,
+  type Environment,
+  LOCATIONS,
+  NODE_ONLY,
+  variablesOf,
+} from '../variables/cluster-variables.ts';
+import { openConfiguredClient } from './configured-client.ts';
+import { startConfiguredNode } from './configured-node.ts';
+import { openDevelopmentCluster } from './development-cluster.ts';
+import {
+  clusterOfClient,
+  clusterOfMember,
+  clusterOfNode,
+  log,
+  type ProcessCluster,
+} from './process-cluster.ts';
+
+const NOT_CONFIGURED = `openDatabase does not know where the database is. Set one of these lines in the environment.
+For development, with the data in ./quorate-data:
+  NODE_ENV=development
+For production, with a node in each instance (across hosts, also set QUORATE_CERT and QUORATE_KEY):
+  QUORATE_DIR=data QUORATE_ADDRESS=n1:9001 QUORATE_PEERS=n1:9001,n2:9001,n3:9001
+For a production build on a single host:
+  QUORATE_DIR=data QUORATE_ADDRESS=127.0.0.1:9001 QUORATE_PEERS=127.0.0.1:9001
+For a cluster that runs elsewhere:
+  QUORATE_SERVERS=n1:9001,n2:9001,n3:9001`;
+
+/** Opens the node or client that the variables ask for. No missing variable gives an instance a database of its own. */
+export async function openCluster(environment: Environment): Promise<ProcessCluster> {
+  const variables = variablesOf(environment);
+  if (LOCATIONS.some((name) => name in variables)) return await openConfigured(environment);
+  if (environment.NODE_ENV === 'development') return await openDevelopmentCluster(environment);
+  // An unset NODE_ENV does not mean development, since service managers set none.
+  if (environment.NODE_ENV !== 'test') throw new QuorateError('OPTIONS', NOT_CONFIGURED);
+  log('warn', 'NODE_ENV is test, so the database is in memory, and is lost when it is closed');
+  return clusterOfNode(await startWatchingNode({ temporary: true }, []));
+}
+
+async function openConfigured(environment: Environment): Promise<ProcessCluster> {
+  const settings = clusterSettingsOf(environment);
+  const { node, servers, variables } = settings;
+  if (node === undefined) return clusterOfClient(openConfiguredClient(settings));
+  if (node.peers === undefined) {
+    throw new QuorateError(
+      'OPTIONS',
+      `QUORATE_PEERS is not set, so each instance would have its own data. List the addresses of all nodes in it. If this is the only one, set QUORATE_PEERS=${node.address}`,
+    );
+  }
+  const started = await startConfiguredNode(node, variables);
+  if (started !== undefined) return clusterOfMember(started);
+  const ofNode = NODE_ONLY.filter((name) => name in variables).join(' ');
+  throw new QuorateError(
+    'DIRECTORY_LOCKED',
+    `a node is already running on QUORATE_DIR (${node.dir}). Give each instance its own directory and address. To run a script or a worker beside the application, make it a client: unset ${ofNode}; export QUORATE_SERVERS=${servers.join()}`,
+  );
+}

@@ -1,0 +1,27 @@
+import { LiveCredentials } from '../../common/platform/index.ts';
+import { type ClientSettings, type ClusterClient, openClient } from '../cluster-client.ts';
+import { watchCredentials } from '../credentials/watched-credentials.ts';
+import { recordingLogger, standardErrorSink, withoutFailures } from '../logging.ts';
+import { certificateSource } from '../variables/certificate-files.ts';
+import type { ClusterSettings } from '../variables/cluster-variables.ts';
+
+/** Opens the client that the variables describe. It reloads its certificates when their files change. */
+export function openConfiguredClient(
+  { servers, tls, token, variables }: ClusterSettings,
+  options: Pick<ClientSettings, 'log' | 'keepsAlive'> = {},
+): ClusterClient {
+  if (tls === undefined) return openClient({ ...options, servers });
+  const credentials = new LiveCredentials(tls);
+  const client = openClient({ ...options, servers, tls, token, credentials });
+  let isClosed = false;
+  void watchCredentials([certificateSource(variables, tls)], {
+    apply: async (next) => credentials.replace(credentials.check(next.tls)),
+    isClosed: () => isClosed,
+    log: recordingLogger(withoutFailures(options.log ?? standardErrorSink)),
+  });
+  const close = (): Promise<void> => {
+    isClosed = true;
+    return client.close();
+  };
+  return { ...client, close };
+}

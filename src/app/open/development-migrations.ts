@@ -1,0 +1,83 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { schemaAccess } from '../../client/index.ts';
+import type { Database, SchemaOptions, StatementEvent } from '../../client/public.ts';
+import { codeOf, messageOf, TaskQueue } from '../../common/base/index.ts';
+import { migrationsFromFolder } from '../files/migration-files.ts';
+import { log } from './process-cluster.ts';
+
+const STATEMENTS = 'quorate:statement';
+/** SQLite has no result codes for these errors. */
+const MISSING_NAME = /no such (?:column|table)|has no column/;
+/** A developer does not want to wait for a forgotten script with older code. */
+// biome-ignore lint/suspicious/noThenProperty: the name of the option
+const IMPATIENT: SchemaOptions['policy'] = { lagging: { waitMs: 1, then: 'exclude' } };
+
+/**
+ * Keeps a development database up to date with its folder of migrations. The folder is read at each hot reload, and
+ * after a statement has failed on the schema, since a migration is usually generated after the reload that needs it.
+ * Watching the folder would apply half-written files.
+ */
+export class DevelopmentMigrations {
+  readonly #database: Database;
+  readonly #folder: string;
+  readonly #release: string | undefined;
+  readonly #queue = new TaskQueue();
+  /** Identifies the migrations that the database handle has declared. */
+  #declared: string | undefined;
+  #pending = 0;
+  #isClosed = false;
+
+  constructor(database: Database, folder: string, release: string | undefined) {
+    this.#database = database;
+    this.#folder = folder;
+    this.#release = release;
+    subscribe(STATEMENTS, this.#onStatement);
+  }
+
+  /** Applies what is new in the folder. Throws the errors of `migrationsFromFolder` and `Schema.ready`. */
+  async reload(): Promise<void> {
+    this.#pending++;
+    try {
+      await this.#queue.run(() => this.#apply());
+    } finally {
+      this.#pending--;
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    unsubscribe(STATEMENTS, this.#onStatement);
+  }
+
+  async #apply(): Promise<void> {
+    const database = this.#database;
+    const migrations = await migrationsFromFolder(this.#folder);
+    const content = migrations.program.digest + migrations.repeatable;
+    if (content !== this.#declared) {
+      // The handle stays the same, since modules that were not reloaded still have it.
+      await database.schema?.close();
+      if (this.#isClosed) return;
+      schemaAccess(database).joinMigrations({
+        migrations,
+        release: this.#release,
+        policy: IMPATIENT,
+      });
+      this.#declared = content;
+    }
+    await database.schema?.ready();
+  }
+
+  readonly #onStatement = (event: unknown): void => {
+    const { database, error } = event as StatementEvent;
+    if (error === undefined || database !== this.#database.name || this.#pending > 0) return;
+    const mayBeBehind =
+      MISSING_NAME.test(messageOf(error)) ||
+      codeOf(error) === 'SCHEMA_FENCED' ||
+      this.#database.schema?.readiness.state !== 'serving';
+    if (!mayBeBehind) return;
+    this.reload().catch((failure: unknown) => {
+      if (!this.#isClosed)
+        log('error', `cannot apply the migrations in ${this.#folder}: ${messageOf(failure)}`);
+    });
+  };
+}

@@ -1,0 +1,112 @@
+import process from 'node:process';
+import { schemaAccess } from '../../client/index.ts';
+import type { Database, DatabaseOptions } from '../../client/public.ts';
+import {
+  type Logger,
+  messageOf,
+  Notice,
+  notReady,
+  pause,
+  QuorateError,
+  type Readiness,
+  SERVING,
+} from '../../common/base/index.ts';
+import { SharedRequest } from '../../common/metrics/index.ts';
+import { systemClock } from '../../common/platform/index.ts';
+import { asOperator } from '../../migrations/index.ts';
+import type { ClusterClient } from '../cluster-client.ts';
+import { recordingLogger, standardErrorSink, withoutFailures } from '../logging.ts';
+import type { WatchingNode } from '../running-node.ts';
+
+/** Time limit of a health check, in ms. It outlasts an ordinary failover. */
+export const PROBE_MS = 2_000;
+const RETRY_MS = 100;
+
+export const log: Logger = recordingLogger(withoutFailures(standardErrorSink));
+
+/** The one node or client behind all calls of `openDatabase` in a process. */
+export interface ProcessCluster {
+  readonly isDevelopment?: boolean;
+  database(name: string, options: DatabaseOptions): Database;
+  /** Resolves once the cluster answers, however long that takes. Throws errors that waiting does not solve. */
+  reached(database: Database): Promise<void>;
+  /** Never rejects. */
+  readiness(database: Database): Promise<Readiness>;
+  close(): Promise<void>;
+}
+
+export function clusterOfNode(node: WatchingNode): ProcessCluster {
+  const request = new SharedRequest(systemClock, PROBE_MS, () => node.readiness());
+  return {
+    database: (name, options) => node.database(name, options),
+    reached: () => node.readyAsMember(),
+    async readiness() {
+      const { value, isCurrent } = await request.latest();
+      if (value !== undefined && isCurrent) return value;
+      return notReady('the node is too busy to answer, or has stopped');
+    },
+    close: () => node.close(),
+  };
+}
+
+/**
+ * Like `clusterOfNode`, but the node and the process end together. Signals are left to the framework, which knows when
+ * its requests have finished. It then exits without asking anyone, so the node hands over during the event 'exit'.
+ */
+export function clusterOfMember(node: WatchingNode): ProcessCluster {
+  let hasFailed = false;
+  const onExit = (): void => {
+    if (hasFailed) process.exitCode = 1;
+    else node.closeAtExit();
+  };
+  process.once('exit', onExit);
+  node.on('stopped', ({ reason }) => {
+    if (hasFailed) return;
+    hasFailed = true;
+    log('error', `ending this process, because its node has stopped: ${reason}`);
+    // A real SIGTERM without a handler would look like a clean stop to a service manager.
+    if (!process.emit('SIGTERM', 'SIGTERM')) process.exit(1);
+  });
+  const close = async (): Promise<void> => {
+    await node.close({ handover: !hasFailed });
+    if (!hasFailed) process.off('exit', onExit);
+  };
+  return { ...clusterOfNode(node), close };
+}
+
+export function clusterOfClient(client: ClusterClient): ProcessCluster {
+  return {
+    database: (name, options) => client.database(name, options),
+    reached: untilAnswered,
+    readiness: (database) =>
+      probe(database).then(
+        () => SERVING,
+        (error: unknown) => notReady(messageOf(error)),
+      ),
+    close: () => client.close(),
+  };
+}
+
+/** A linearizable read needs a leader with a majority, and valid credentials. This one is exempt from schema checks. */
+async function probe(database: Database): Promise<void> {
+  const observer = schemaAccess(database).observer();
+  asOperator(observer);
+  try {
+    await observer.query('select 1', [], { consistency: 'linearizable', timeoutMs: PROBE_MS });
+  } finally {
+    await observer.close();
+  }
+}
+
+async function untilAnswered(database: Database): Promise<void> {
+  const notice = new Notice(systemClock, log);
+  for (;;) {
+    try {
+      return await probe(database);
+    } catch (error) {
+      if (!(error instanceof QuorateError && error.retryable)) throw error;
+      notice.log(`waiting for the cluster: ${error.message}`);
+      await pause(systemClock, RETRY_MS);
+    }
+  }
+}

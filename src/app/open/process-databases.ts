@@ -1,0 +1,146 @@
+import { resolve } from 'node:path';
+import process from 'node:process';
+import { graceOf, schemaAccess } from '../../client/index.ts';
+import type { CloseOptions, Database, Schema } from '../../client/public.ts';
+import {
+  notReady,
+  overallReadiness,
+  pause,
+  QuorateError,
+  type Readiness,
+  SERVING,
+  TaskQueue,
+} from '../../common/base/index.ts';
+import { systemClock } from '../../common/platform/index.ts';
+import { migrationsFromFolder } from '../files/migration-files.ts';
+import { consistencyOf, variablesOf } from '../variables/cluster-variables.ts';
+import { openCluster } from './choose-cluster.ts';
+import { DevelopmentMigrations } from './development-migrations.ts';
+import type { ApplicationDatabase, OpenOptions } from './open-options.ts';
+import type { ProcessCluster } from './process-cluster.ts';
+
+const POLL_MS = 50;
+
+interface Opened {
+  readonly database: ApplicationDatabase;
+  readonly development: DevelopmentMigrations | undefined;
+}
+
+/** The databases that `openDatabase` has opened in this process, and the node or client that they share. */
+export class ProcessDatabases {
+  readonly #byName = new Map<string, { readonly key: string; readonly opened: Promise<Opened> }>();
+  /** Orders opening and closing, so that a new node or handle never meets one that is half closed. */
+  readonly #changes = new TaskQueue();
+  #cluster: ProcessCluster | undefined;
+  #users = 0;
+
+  async open(options: OpenOptions): Promise<ApplicationDatabase> {
+    const { name, migrations, consistency, release, policy } = options;
+    const key = JSON.stringify({ migrations, consistency, release, policy });
+    const known = this.#byName.get(name);
+    if (known === undefined) {
+      const opened = this.#open(options);
+      this.#byName.set(name, { key, opened });
+      // The next call tries again.
+      opened.catch(() => this.#byName.delete(name));
+      return (await opened).database;
+    }
+    if (known.key !== key) {
+      throw new QuorateError(
+        'OPTIONS',
+        `the database ${name} is already open with the options ${known.key}, and not ${key}. Open it in one module, and restart the process after changing its options`,
+      );
+    }
+    const { database, development } = await known.opened;
+    await development?.reload();
+    return database;
+  }
+
+  async #open(options: OpenOptions): Promise<Opened> {
+    const { name, migrations: folder, release, policy } = options;
+    const consistency = consistencyOf(variablesOf(process.env)) ?? options.consistency;
+    // This comes first, so that a missing folder leaves no data directory behind.
+    const migrations = folder === undefined ? undefined : await migrationsFromFolder(folder);
+    const cluster = await this.#useCluster();
+    let database: Database | undefined;
+    let development: DevelopmentMigrations | undefined;
+    try {
+      const schema = cluster.isDevelopment
+        ? undefined
+        : migrations && { migrations, release, policy };
+      database = cluster.database(name, { consistency, schema });
+      await cluster.reached(database);
+      if (database.schema !== undefined) await untilServingOrWaiting(database.schema);
+      else if (folder !== undefined) {
+        development = new DevelopmentMigrations(database, resolve(folder), release);
+        await development.reload();
+      }
+      return { database: this.#forApplication(database, cluster, development), development };
+    } catch (error) {
+      development?.close();
+      await this.#leaveCluster(async () => await database?.close());
+      throw error;
+    }
+  }
+
+  #forApplication(
+    database: Database,
+    cluster: ProcessCluster,
+    development: Opened['development'],
+  ): ApplicationDatabase {
+    schemaAccess(database).hasSafeDefaults = true;
+    const closeHandle = database.close.bind(database);
+    let closing: Promise<void> | undefined;
+    const readiness = async (): Promise<Readiness> => {
+      if (closing !== undefined) return notReady('the database is closed');
+      return overallReadiness([
+        await cluster.readiness(database),
+        database.schema?.readiness ?? SERVING,
+      ]);
+    };
+    const close = async (options?: CloseOptions): Promise<void> => {
+      const graceMs = graceOf(options);
+      if (closing === undefined) {
+        this.#byName.delete(database.name);
+        development?.close();
+        closing = this.#leaveCluster(() => closeHandle({ graceMs }));
+      }
+      await closing;
+    };
+    return Object.assign(database, { readiness, close });
+  }
+
+  #useCluster(): Promise<ProcessCluster> {
+    return this.#changes.run(async () => {
+      this.#cluster ??= await openCluster(process.env);
+      this.#users++;
+      return this.#cluster;
+    });
+  }
+
+  /** Closes a handle, and after the last one the node or client. */
+  #leaveCluster(closeHandle: () => Promise<void>): Promise<void> {
+    return this.#changes.run(async () => {
+      await closeHandle();
+      if (--this.#users > 0) return;
+      const cluster = this.#cluster;
+      this.#cluster = undefined;
+      await cluster?.close();
+    });
+  }
+}
+
+/**
+ * A migration that breaks older instances waits until they have stopped, and they are stopped only once this instance has
+ * answered a health check. There is no time limit, since a module whose top-level await has failed never runs again.
+ */
+async function untilServingOrWaiting(schema: Schema): Promise<void> {
+  const done = new AbortController();
+  const untilWaiting = async (): Promise<void> => {
+    while (!done.signal.aborted && schema.readiness.state !== 'waiting')
+      await pause(systemClock, POLL_MS);
+  };
+  await Promise.race([schema.ready({ signal: done.signal }), untilWaiting()]).finally(() =>
+    done.abort(),
+  );
+}
