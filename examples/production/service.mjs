@@ -1,31 +1,29 @@
 // service.mjs: one instance of a notes service. Every host runs the same code.
-import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { serve } from '@hono/node-server';
 import { Hono } from 'hono';
-import { migrationsFromFolder, quorateErrorOf, shutDownOnSignal, startNode } from 'quorate';
+import { openDatabase, quorateErrorOf, shutDownOnSignal } from 'quorate';
 import { drizzle } from 'quorate/drizzle';
 import { note } from './tables.mjs';
 
 const { env } = process;
-const secret = (name) => readFileSync(`${env.SECRETS}/${name}`, 'utf8').trim();
-
-const migrations = await migrationsFromFolder('drizzle');
-const node = await startNode({
-  dir: env.DATA,
-  address: env.ADDRESS,
-  bind: env.BIND,
-  peers: env.PEERS.split(','),
-  tls: { cert: secret('cluster.crt'), key: secret('cluster.key'), ca: secret('ca.crt') },
-  encryptionKey: secret('data.key'),
-  backup: { everyMs: 3_600_000, to: env.BACKUP_TO, encryptionKey: secret('backup.key') },
-  http: { address: env.ADMIN, tokens: [secret('admin.token')] },
-  log: (record) => console.log(JSON.stringify(record)),
+const database = await openDatabase({
+  name: 'notes',
+  migrations: 'drizzle',
+  consistency: 'lease',
+  release: env.RELEASE,
 });
-const database = node.database('notes', { schema: { migrations } });
-const db = drizzle({ database, settleOutcomes: true, strictDates: true });
+const db = drizzle({ database });
 
 const app = new Hono();
+app.get('/serving', async (c) => {
+  const { state, reason } = await database.readiness();
+  return c.text(reason, state === 'serving' ? 200 : 503);
+});
+app.get('/readyz', async (c) => {
+  const { state, reason, unhealthy } = await database.readiness();
+  return c.text(unhealthy ?? reason, state === 'not-ready' || unhealthy ? 503 : 200);
+});
 app.get('/notes', async (c) => c.json(await db.select().from(note).limit(100)));
 // The client chooses the id, so it can repeat the request on any instance.
 app.put('/notes/:id', async (c) => {
@@ -40,4 +38,4 @@ app.onError((error, c) => {
 });
 
 const server = serve({ fetch: app.fetch, hostname: env.HOST, port: Number(env.PORT) });
-shutDownOnSignal(node, server);
+shutDownOnSignal(database, server);

@@ -48,7 +48,7 @@ const stray = await db.transaction(async (tx) => {
   return await db.delete(item).catch(({ cause }) => cause.code);
 }, { mode: 'concurrent' });
 console.log(stray, (await db.select().from(item)).length);
-await node.close();`;
+await database.close();`;
 
 test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
   "the manual's sample runs on Drizzle 1.0",
@@ -66,10 +66,8 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
     const migration = join(root, 'drizzle/20261220090000_item');
     mkdirSync(migration, { recursive: true });
     writeFileSync(join(migration, 'migration.sql'), TABLE);
-    const env = {
-      ADDRESS: `127.0.0.1:${await freePort()}`,
-      ADMIN: `127.0.0.1:${await freePort()}`,
-    };
+    const address = `127.0.0.1:${await freePort()}`;
+    const env = { QUORATE_DIR: 'data', QUORATE_ADDRESS: address, QUORATE_PEERS: address };
     const rows = "[ { id: 1, name: 'desk lamp' } ]\n";
     const hidden = { 0: 8, length: 7 };
     const batch = JSON.stringify([[hidden], hidden, [[7, 8]], { length: 7 }]);

@@ -48,7 +48,8 @@ export function runSamples(project, compiler, options) {
   }
   run(process.execPath, [compiler, '-p', project], project);
   for (const { name } of all) {
-    run(process.execPath, ['sample.js'], join(project, 'samples', name));
+    const environment = { ...ENVIRONMENT, NODE_ENV: 'development' };
+    runProgram(process.execPath, ['sample.js'], join(project, 'samples', name), environment);
     console.log(`${name}: ran`);
   }
   console.log(`they ran with ${packages.join(' ')}`);

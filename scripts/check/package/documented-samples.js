@@ -48,27 +48,6 @@ await db.execute("INSERT INTO item VALUES (1, 'lamp')");
 const CHANGE_LATER = `setTimeout(() => db.execute("UPDATE item SET name = 'candle'"), 300);
 `;
 
-/** Frameworks bundle their samples, and only bundlers find './node'. */
-const BUNDLED = {
-  file: 'entry.js',
-  packages: ['rolldown'],
-  command: [
-    'rolldown',
-    'entry.js',
-    '--platform',
-    'node',
-    '--external',
-    'quorate',
-    '--file',
-    'sample.js',
-  ],
-  files: {
-    'node.ts': `import { startNode } from 'quorate';
-      export const node = await startNode({ temporary: true });
-      export const database = async () => node.database('app');`,
-  },
-};
-
 const LOST_COMMIT = `await db.raw('create table item (name not null)');
   const trx = await db.transaction();
   await trx.raw('insert or rollback into item values (null)').catch(() => undefined);
@@ -98,9 +77,13 @@ const replacedClient = (client, settings, check = LOST_COMMIT) => ({
     })();`,
 });
 
-const NOTES = 'CREATE TABLE note (id INTEGER PRIMARY KEY, text TEXT NOT NULL);';
+const NOTES =
+  'CREATE TABLE note (id INTEGER PRIMARY KEY AUTOINCREMENT, text TEXT NOT NULL) STRICT;';
 const NOTE = "const NOTE = { text: 'hello' };";
 const MIGRATION = { 'migrations/0001_note.sql': NOTES };
+const READ_NOTES = "await database.query('SELECT id FROM note'); await database.close();";
+const FRAMEWORKS = 'docs/integrations/frameworks.md';
+const [OPEN] = blocks(`${FRAMEWORKS}#builds-that-run-your-modules`, 'js');
 
 /** The reader's own files beside the set-up of each ORM. */
 const PROJECTS = {
@@ -133,7 +116,7 @@ const setUp = (orm, use) => ({
   file: 'db.ts',
   files: {
     ...PROJECTS[orm],
-    'sample.ts': `import { db, node, transaction } from './db.js'; ${NOTE} ${use} await node.close();`,
+    'sample.ts': `import { database, db, transaction } from './db.js'; ${NOTE} ${use} await database.close();`,
   },
 });
 
@@ -143,10 +126,10 @@ const projectOf = (orm) => ({
   'db.ts': blocks(`docs/integrations/${orm}.md`, 'ts')[0],
 });
 
-/** For a sample that imports the set-up of an ORM, and leaves its node open. */
+/** For a sample that imports the set-up of an ORM, and leaves its database open. */
 const besideSetUp = (orm, use, files = {}) => ({
   files: { ...projectOf(orm), ...files },
-  after: `import { node } from './db.js'; ${NOTE} ${use} await node.close();`,
+  after: `import { database } from './db.js'; ${NOTE} ${use} await database.close();`,
 });
 
 /**
@@ -231,26 +214,45 @@ const SURROUNDINGS = {
         },
       };`,
   },
-  frameworks: {
-    after: `await (await database()).query('SELECT 1');
-      await (await kept.node)?.close();`,
-  },
+  'open-database': { files: MIGRATION, after: READ_NOTES },
+  frameworks: { files: MIGRATION, after: READ_NOTES },
   'frameworks-nextjs': {
-    ...BUNDLED,
-    after: `const [row] = await (await GET()).json();
-      if (row.seven !== 7) throw new Error('another row');`,
+    // Only bundlers find './db'.
+    file: 'entry.js',
+    packages: ['rolldown'],
+    command: 'rolldown entry.js --platform node --external quorate --file sample.js'.split(' '),
+    files: { ...MIGRATION, 'db.ts': blocks(FRAMEWORKS, 'ts')[0] },
+    after: `import { database } from './db';
+      process.env.NEXT_RUNTIME = 'nodejs';
+      await register();
+      ${READ_NOTES}`,
+  },
+  'frameworks-builds-that-run-your-modules': {
+    files: MIGRATION,
+    after: `const database = await open(); ${READ_NOTES}`,
   },
   'frameworks-nuxt-nitro-and-db0': {
-    ...BUNDLED,
+    file: 'plugins/database.js',
+    files: { ...MIGRATION, 'utils/db.js': OPEN, 'sample.js': "import './plugins/database.js';" },
+    after: `startDatabase(); const database = await open(); ${READ_NOTES}`,
+  },
+  'frameworks-nuxt-nitro-and-db0-2': {
+    files: { ...MIGRATION, 'db.js': OPEN },
     after: `const [row] = await sql\`SELECT \${7} AS seven\`;
-      if (row.seven !== 7) throw new Error('another row');`,
+      if (row.seven !== 7) throw new Error('another row');
+      await (await open()).close();`,
   },
   'frameworks-sveltekit': {
-    before: `import { startNode } from 'quorate';
-      const kept = { node: startNode({ dir: 'data', address: '127.0.0.1:9001' }) };`,
-    after: "await kept.node; process.emit('sveltekit:shutdown');",
+    files: {
+      ...MIGRATION,
+      'lib/server/db.js': OPEN,
+      'node_modules/$app/package.json': '{ "exports": { "./*": "./environment.mjs" } }',
+      'node_modules/$app/environment.mjs': 'export const building = false;',
+    },
+    after: "await init(); process.emit('sveltekit:shutdown');",
   },
   'frameworks-nestjs': {
+    files: MIGRATION,
     after: `import { NestFactory } from '@nestjs/core';
       const app = await NestFactory.createApplicationContext(DatabaseModule, { logger: false });
       await app.get(Quorate).database.query('SELECT 1');
@@ -334,7 +336,7 @@ const SURROUNDINGS = {
   'kysely-better-auth': besideSetUp(
     'kysely',
     `import { getMigrations } from 'better-auth/db/migration';
-    await node.database('app').executeMultiple(await (await getMigrations(auth.options)).compileMigrations());
+    await database.executeMultiple(await (await getMigrations(auth.options)).compileMigrations());
     await auth.api.signUpEmail({ body: { name: 'Ada', email: 'ada@example.com', password: 'a long password' } });`,
   ),
   knex: setUp('knex', "await transaction((trx) => trx('note').insert(NOTE));"),

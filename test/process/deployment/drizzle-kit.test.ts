@@ -23,7 +23,7 @@ test.runIf(IS_FULL_RUN)('generate, pull, Studio and push do what the page says',
     expect(finished).toMatchObject({ code: 0, stderr: '' });
   };
   const folder = join(project.directory, 'drizzle');
-  edit('drizzle.config.ts', '127.0.0.1:8080', variables.ADMIN);
+  edit('drizzle.config.ts', '127.0.0.1:8080', variables.QUORATE_HTTP);
 
   rmSync(folder, { recursive: true });
   await kit('generate');
@@ -55,7 +55,7 @@ test.runIf(IS_FULL_RUN)('generate, pull, Studio and push do what the page says',
 
   edit('schema.ts', 'text: text()', 'text: text(), author: text()');
   await kit('push');
-  await using database = connect({ servers: [variables.ADDRESS], database: 'app' });
+  await using database = connect({ servers: [variables.QUORATE_ADDRESS], database: 'app' });
   expect(await database.query('select author from note')).toHaveLength(2);
   await kit('generate');
   await service.stop();

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, expect, it } from 'vitest';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { votersAmong } from '../../support/processes/members.ts';
 import { freePort } from '../../support/processes/processes.ts';
@@ -149,21 +149,4 @@ it('three copies with Hono and Drizzle outlive the one that leads', async () => 
   expect((await write(1, 'again')).status).toBe(201);
   const found = (await (await fetch(`${notes(2)}?author=ada`)).json()) as { text: string }[];
   expect(found.map(({ text }) => text)).toEqual(['again', 'hello']);
-});
-
-it('the notes of the example for Next.js are kept by one node, however often their module is loaded', async () => {
-  vi.stubEnv('ADDRESS', await freeAddress());
-  vi.stubEnv('DATA', mkdtempSync(join(root, 'data-')));
-  const directory = process.cwd();
-  process.chdir(`${EXAMPLES}/next-kysely`);
-  onTestFinished(() => process.chdir(directory));
-  const load = () => import('../../../examples/next-kysely/notes.ts');
-  const first = await load();
-  await first.addNote('hello');
-  vi.resetModules();
-  const again = await load();
-  expect(again).not.toBe(first);
-  expect(await again.latestNotes()).toMatchObject([{ id: 1, text: 'hello' }]);
-  await (await again.open()).node.close();
-  vi.unstubAllEnvs();
 });

@@ -11,7 +11,7 @@ import { directoryForFile } from '../../support/temporary-directory.ts';
 /* Runs the commands for separate nodes in docs/operate/production.md in a shell. Only hosts, ports and paths are replaced. */
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
-const SERVICE = pathOf('examples/production/token-service.mjs');
+const SERVICE = pathOf('examples/production/service.mjs');
 const [RECIPE, SECTION] = fs
   .readFileSync(pathOf('docs/operate/production.md'), 'utf8')
   .replaceAll('\\\n', '')
@@ -38,7 +38,7 @@ function start(beginning: string, cwd: string, edit = (line: string) => line): P
     .replace(/n(\d):9001/g, (_, number) => addresses[number - 1])
     .replaceAll('0.0.0.0', '127.0.0.1')
     .replace(/^quorate /m, `exec '${process.execPath}' '${PROGRAM}' `)
-    .replace(/^(.*) node token-service.mjs/m, `exec env $1 '${process.execPath}' '${SERVICE}'`);
+    .replace(/^(.*) node service.mjs/m, `exec env $1 '${process.execPath}' '${SERVICE}'`);
   const program = new Program(['sh', '-ec', script], { cwd });
   programs.push(program);
   return program;
@@ -57,7 +57,9 @@ const request = (at: number, path: string, init: RequestInit = {}) =>
 
 async function deploy(at: number): Promise<void> {
   if (instances[at]) expect(await instances[at].stop()).toMatchObject({ code: 0 });
-  instances[at] = start('SERVERS=', application, (line) => line.replace('3000', `${ports[at]}`));
+  instances[at] = start('QUORATE_SERVERS=', application, (line) =>
+    line.replace('3000', `${ports[at]}`),
+  );
   await expect.poll(async () => (await request(at, '/readyz'))?.status, PATIENT).toBe(200);
 }
 
@@ -88,7 +90,7 @@ beforeAll(async () => {
     .filter((line) => /^(openssl|cp) /.test(line))
     .join('\n');
   await new Program(['sh', '-ec', secrets], { cwd: hosts }).finish();
-  fs.writeFileSync(join(hosts, 'backup.env'), `BACKUP_TO=${join(root, 'backups')}\n`);
+  fs.writeFileSync(join(hosts, 'backup.env'), `QUORATE_BACKUP_TO=${join(root, 'backups')}\n`);
   fs.cpSync(pathOf('examples/production/drizzle'), join(application, 'drizzle'), {
     recursive: true,
   });
@@ -104,11 +106,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await Program.killAll();
-});
-
-test('the page shows a part of the example', () => {
-  const [, code] = /^```js\n(.+?)^```/ms.exec(SECTION) ?? [];
-  expect(fs.readFileSync(SERVICE, 'utf8')).toContain(code);
 });
 
 test('a Drizzle service with only a token goes through a migration, a killed leader and a rotation', async () => {
@@ -150,4 +147,7 @@ test('a Drizzle service with only a token goes through a migration, a killed lea
     await operator.query('SELECT count(*) AS notes, count(author) AS authors FROM note'),
   ).toEqual([{ notes: written, authors: 0 }]);
   for (const token of [first, second]) expect(output()).not.toContain(token.slice(-64));
+
+  await Promise.all(nodes.map((node) => node.stop('SIGKILL')));
+  expect((await request(0, '/readyz'))?.status).toBe(503);
 });

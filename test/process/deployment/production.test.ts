@@ -54,12 +54,18 @@ class Host {
   start(): void {
     const lines = [...UNIT.matchAll(/^Environment=(.*)$/gm)].map(([, line]) => this.local(line));
     const pairs = lines.flatMap((line) => line.split(' ')).map((pair) => pair.split('='));
-    const env = { ...Object.fromEntries(pairs), BACKUP_TO: backups };
+    const env = { ...Object.fromEntries(pairs), QUORATE_BACKUP_TO: backups };
     const command = [process.execPath, join(EXAMPLE, 'service.mjs')];
     this.program = new Program(command, { cwd: release, env });
   }
 
-  check(path: string): Promise<number | undefined> {
+  /** Returns the status of a route of the service; undefined = it does not listen. */
+  async check(path: string): Promise<number | undefined> {
+    return (await fetch(`http://127.0.0.1:${this.ports[3000]}${path}`).catch(() => undefined))
+      ?.status;
+  }
+
+  checkNode(path: string): Promise<number | undefined> {
     const options = { ca: fs.readFileSync(join(secrets, 'cluster.crt')), servername: this.name };
     return new Promise((resolve) => {
       get(`https://127.0.0.1:${this.ports[8080]}${path}`, options, (response) =>
@@ -79,7 +85,7 @@ function run(beginning: string) {
   const plain = line
     .replace(/ +#.*/, '')
     .replace('$CLUSTER', CLUSTER)
-    .replace('$BACKUP_TO', backups);
+    .replace('$QUORATE_BACKUP_TO', backups);
   const words =
     hosts[0]
       .local(plain)
@@ -99,7 +105,7 @@ async function untilHealthy(): Promise<void> {
 async function deploymentLoop(host: Host): Promise<void> {
   const [line] = COMMANDS.filter((each) => each.startsWith('until '));
   const loop = host.local(
-    line.replace('$CLUSTER', CLUSTER).replace(':8080', `:${host.ports[8080]}`),
+    line.replace('$CLUSTER', CLUSTER).replace(':3000', `:${host.ports[3000]}`),
   );
   const alias = `quorate() { '${process.execPath}' '${pathOf('bin/quorate.js')}' "$@"; }`;
   const env = { ...process.env, no_proxy: '127.0.0.1' };
@@ -157,14 +163,16 @@ test('an instance waits for the others and can be stopped meanwhile; three form 
   const [first] = hosts;
   first.start();
   await first.program.says('waiting for a cluster');
-  expect([await first.check('/healthz'), await first.check('/serving')]).toEqual([200, 503]);
-  expect(await first.program.stop()).toMatchObject({ code: 0, stderr: '' });
+  expect([await first.checkNode('/healthz'), await first.checkNode('/serving')]).toEqual([
+    200, 503,
+  ]);
+  expect(await first.check('/serving')).toBeUndefined();
+  expect(await first.program.stop()).toMatchObject({ signal: 'SIGTERM' });
   for (const host of hosts) host.start();
   await untilHealthy();
   expect(await status()).toMatch(/( key \w{16}.*){3}/s);
   for (let i = 0; i < 3; i++) await write();
   expect(await countOn(hosts[2])).toBe(3);
-  expect(JSON.parse(first.program.stdout.split('\n')[0])).toHaveProperty('level');
 });
 
 test('a release with a migration is rolled out while clients write', async () => {

@@ -95,7 +95,7 @@ function makeConcurrent(project: Project, orm: string): void {
     drizzle: ['db.transaction(run, config)', "db.transaction(run, { mode: 'concurrent' })"],
     knex: ['db.transaction(run)', "db.transaction(run, { mode: 'concurrent' })"],
     sequelize: ['db.transaction(run)', "db.transaction({ type: 'CONCURRENT' }, run)"],
-  }[orm] ?? ['({ database,', "({ database, transaction: { mode: 'concurrent' },"];
+  }[orm] ?? ['({ database })', "({ database, transaction: { mode: 'concurrent' } })"];
   const setUp = project.read('db.ts');
   expect(setUp).toContain(before);
   project.write('db.ts', setUp.replace(before, after));
@@ -114,16 +114,16 @@ test.for(RUNS)('%s, %s: a deploy and two killed leaders fail no request', async 
   const ledger: Ledger = { acknowledged: [], unanswered: [], errors: [] };
   const instances: Instance[] = [];
   for (let i = 0; i < 3; i++) instances.push(new Instance(await freeVariables(), ledger));
-  const servers = instances.map(({ variables }) => variables.ADDRESS);
-  const PEERS = servers.join();
+  const servers = instances.map(({ variables }) => variables.QUORATE_ADDRESS);
+  const peers = servers.join();
 
   const start = async (instance: Instance): Promise<void> => {
-    await instance.load(project.serve(orm, { ...instance.variables, PEERS }));
-    await votersAmong(PEERS, 3);
-    await caughtUp(instance.variables.ADDRESS);
+    await instance.load(project.serve(orm, instance.variables, peers));
+    await votersAmong(peers, 3);
+    await caughtUp(instance.variables.QUORATE_ADDRESS);
   };
   const killLeader = async (holdsTransaction: boolean): Promise<void> => {
-    const members = await votersAmong(PEERS, 3);
+    const members = await votersAmong(peers, 3);
     const leader = instances[servers.indexOf(members.find((each) => each.leader)?.address ?? '')];
     const survivors = instances.filter((each) => each !== leader);
     const held = holdsTransaction ? survivors[0].send('held') : undefined;

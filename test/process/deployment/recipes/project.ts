@@ -72,20 +72,23 @@ export class Project {
   }
 
   /** Starts the built service, which prints "takes requests" when it does. */
-  serve(orm: string, env: Variables & { readonly PEERS?: string }): Program {
+  serve(orm: string, variables: Variables, peers = variables.QUORATE_ADDRESS): Program {
+    const env = { ...variables, QUORATE_PEERS: peers };
     return new Program([process.execPath, 'service.js', orm], { cwd: this.directory, env });
   }
 }
 
-export type Variables = Readonly<Record<'DATA' | 'ADDRESS' | 'ADMIN' | 'PORT', string>>;
+export type Variables = Readonly<
+  Record<'QUORATE_DIR' | 'QUORATE_ADDRESS' | 'QUORATE_HTTP' | 'PORT', string>
+>;
 
 /** Returns the environment variables of one more instance. */
 export async function freeVariables(): Promise<Variables> {
   const port = await freePort();
   return {
-    DATA: `data/${port}`,
-    ADDRESS: `127.0.0.1:${await freePort()}`,
-    ADMIN: `127.0.0.1:${await freePort()}`,
+    QUORATE_DIR: `data/${port}`,
+    QUORATE_ADDRESS: `127.0.0.1:${await freePort()}`,
+    QUORATE_HTTP: `127.0.0.1:${await freePort()}`,
     PORT: `${port}`,
   };
 }

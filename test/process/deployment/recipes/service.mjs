@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import process from 'node:process';
 import { inspect } from 'node:util';
 import { shutDownOnSignal } from 'quorate';
-import { db, node, transaction } from './db.js';
+import { database, db, transaction } from './db.js';
 
 /** `on` is `db`, or what `transaction` passes to its callback. */
 const QUERIES = {
@@ -77,4 +77,4 @@ const server = createServer((request, response) => {
   );
 });
 server.listen(Number(process.env.PORT), '127.0.0.1', () => console.log('takes requests'));
-shutDownOnSignal(node, server);
+shutDownOnSignal(database, server);

@@ -1,5 +1,0 @@
-import type { NextConfig } from 'next';
-
-const config: NextConfig = { serverExternalPackages: ['quorate'] };
-
-export default config;
