@@ -2,6 +2,7 @@ import type { DrizzleConfig } from 'drizzle-orm';
 import type { BatchItem, BatchResponse } from 'drizzle-orm/batch';
 import * as driver from 'drizzle-orm/libsql/driver-core';
 import type { SQLiteTransactionConfig } from 'drizzle-orm/sqlite-core';
+import { hasSafeDefaults } from '../../client/index.ts';
 import type { AnyDatabase, CallOptions, ChangesOptions } from '../../client/public.ts';
 import type { Client } from '../libsql/index.ts';
 import { openClient } from '../libsql/libsql-client.ts';
@@ -15,7 +16,8 @@ export interface Config<T extends Tables = Record<string, never>> extends Drizzl
   readonly database: AnyDatabase;
   /**
    * Whether a write whose answer is lost in a failover finds out what became of it, instead of failing with an unknown
-   * outcome. Each commit then also updates a row of an internal table. Default false.
+   * outcome. Each commit then also updates a row of an internal table. Default: true for a database from
+   * `openDatabase`, otherwise false.
    */
   readonly settleOutcomes?: boolean | undefined;
   /**
@@ -24,8 +26,9 @@ export interface Config<T extends Tables = Record<string, never>> extends Drizzl
    */
   readonly driverDefaults?: boolean | undefined;
   /**
-   * Whether a `Date` is refused unless a column says how to store it, as with `better-sqlite3`. Default false: a `Date`
+   * Whether a `Date` is refused unless a column says how to store it, as with `better-sqlite3`. If false, a `Date`
    * in a `sql` template is sent as milliseconds, as with libSQL, which suits only columns of the mode `timestamp_ms`.
+   * Default: true for a database from `openDatabase` without `driverDefaults`, otherwise false.
    */
   readonly strictDates?: boolean | undefined;
 }
@@ -98,7 +101,7 @@ export function drizzle<T extends Tables = Record<string, never>>({
   database,
   settleOutcomes,
   driverDefaults,
-  strictDates,
+  strictDates = hasSafeDefaults(database) && driverDefaults !== true,
   ...config
 }: Config<T>): QuorateDrizzle<T> {
   const checkArguments = strictDates ? refuseDates : undefined;

@@ -46,8 +46,8 @@ test('a client names the servers that it waits for, and is ready only while they
 test('a leader hands over when its process exits', async () => {
   const shop = new Shop();
   const variables = await memberVariables(3);
-  // No election can replace the leader before the last query times out.
-  const members = variables.map((each) => shop.start({ ...each, QUORATE_ELECTION_TIMEOUT: '60s' }));
+  // Without a handover, the others would follow the old leader for this long.
+  const members = variables.map((each) => shop.start({ ...each, QUORATE_ELECTION_TIMEOUT: '5s' }));
   for (const each of members) await each.ask('query', ADD);
   const leader = (await votersAmong(variables[0].QUORATE_PEERS, 3)).find((each) => each.leader);
   const at = variables.findIndex((each) => each.QUORATE_ADDRESS === leader?.address);
@@ -56,6 +56,8 @@ test('a leader hands over when its process exits', async () => {
     database: 'shop',
   });
   expect(await members[at].stop()).toMatchObject({ code: 0 });
+  const { leader: next } = await other.cluster.status(variables[(at + 1) % 3].QUORATE_ADDRESS);
+  expect(next?.address).not.toBe(leader?.address);
   expect(await other.query(COUNT)).toEqual([{ items: 3 }]);
 });
 

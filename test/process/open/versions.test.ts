@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { VERSION } from '../../../src/common/base/index.ts';
 import { Program } from '../../support/processes/program.ts';
 import { directoryForTest } from '../../support/temporary-directory.ts';
 
@@ -27,9 +28,9 @@ test("two versions work in one process, and refuse each other's handles", async 
   const [own, other] = [CHECKOUT, root].map((each) => join(each, 'dist/app'));
   cpSync(own, other, { recursive: true });
   symlinkSync(join(CHECKOUT, 'node_modules'), join(root, 'node_modules'));
-  for (const name of readdirSync(other).filter((each) => each.startsWith('quorate-shared'))) {
+  for (const name of readdirSync(other).filter((each) => each.endsWith('.cjs'))) {
     const code = readFileSync(join(other, name), 'utf8');
-    writeFileSync(join(other, name), code.replace(/(?<=const VERSION\S* = ")\d+\./, '99.'));
+    writeFileSync(join(other, name), code.replaceAll(`"${VERSION}"`, '"99.0.0"'));
   }
   const program = new Program([process.execPath, '-e', PROGRAM, own, other], {
     env: { NODE_ENV: 'test' },
