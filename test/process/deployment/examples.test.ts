@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { votersAmong } from '../../support/processes/members.ts';
 import { freePort } from '../../support/processes/processes.ts';
