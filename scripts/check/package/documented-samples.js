@@ -220,11 +220,15 @@ const SURROUNDINGS = {
     // Only bundlers find './db'.
     file: 'entry.js',
     packages: ['rolldown'],
-    command: 'rolldown entry.js --platform node --external quorate --file sample.js'.split(' '),
-    files: { ...MIGRATION, 'db.ts': blocks(FRAMEWORKS, 'ts')[0] },
-    after: `import { database } from './db';
-      process.env.NEXT_RUNTIME = 'nodejs';
+    command: 'rolldown entry.js --platform node --external quorate --dir built'.split(' '),
+    files: {
+      ...MIGRATION,
+      'db.ts': blocks(FRAMEWORKS, 'ts')[0],
+      'sample.js': "import './built/entry.js';",
+    },
+    after: `process.env.NEXT_RUNTIME = 'nodejs';
       await register();
+      const { database } = await import('./db');
       ${READ_NOTES}`,
   },
   'frameworks-builds-that-run-your-modules': {
