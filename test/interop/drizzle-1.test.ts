@@ -26,7 +26,7 @@ const { defineRelations, sql } = await import('drizzle-orm');
 const { item } = schema;
 await transaction((tx) => tx.insert(item).values({ name: 'desk lamp' }));
 console.log(await db.select().from(item));
-const related = drizzle({ database, relations: defineRelations({ item }) });
+const related = drizzle({ database, relations: defineRelations({ item }), strictDates: false });
 console.log(await related.query.item.findMany());
 console.log(await db.transaction((tx) => tx.get(sql\`select id from item where id = 9\`)));
 console.log(await db.all(sql\`select 7 as length\`), await db.get(sql\`select 7 as length\`));
