@@ -238,7 +238,7 @@ export class SchemaTransaction {
 
   /** The DROPs with whose ON DELETE actions the function may succeed, now that it has failed. */
   get obstacles(): readonly number[] {
-    return this.#keys.obstacles;
+    return this.#keys.guesses.obstacles;
   }
 
   /** Notes a statement that the migration's function has run. */
@@ -258,7 +258,7 @@ export class SchemaTransaction {
     if (this.#script === undefined) this.#tracker.prepareFor();
     const { tableNames } = this.#tracker;
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
-    if (this.#script === undefined) this.#keys.checkDrops(after);
+    if (this.#script === undefined) this.#keys.guesses.checkFunction(after);
     compatibility.judge(after, request.change !== undefined);
     const { entry, renames, cautions, step } = compatibility;
     refuseUndoingLater(

@@ -12,7 +12,8 @@ import {
 } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
 import type { Catalog, SchemaObject } from '../catalog.ts';
-import type { ForeignKeyRule, KeyOptions } from '../foreign-keys/rule.ts';
+import type { KeyOptions } from '../foreign-keys/key-options.ts';
+import type { ForeignKeyRule } from '../foreign-keys/rule.ts';
 import { LENIENT_REMEDY, queryRows } from '../query.ts';
 import type { NewNames } from '../table-tracker.ts';
 import { writingWords } from './affected-tables.ts';

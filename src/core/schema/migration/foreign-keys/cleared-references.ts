@@ -3,7 +3,8 @@ import { changeOf, firstKeyword, quoteIdentifier, wordsOf } from '../../../../co
 import { type InternalSql, orSqlError } from '../../../engine/index.ts';
 import type { ForeignKey } from '../catalog.ts';
 import { assigns, isClearedSql, type Loss, lossText, type Writes } from './actions.ts';
-import { InterimCount } from './interim-count.ts';
+import { InterimCount } from './frozen/interim-count.ts';
+import { SEE_RARE_CASES } from './frozen/reference.ts';
 
 interface Count {
   readonly loss: Loss;
@@ -89,6 +90,8 @@ export class ClearedReferences {
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
     }
     const loss = this.#interim.find(({ hasFoundLoss }) => hasFoundLoss)?.loss;
-    if (loss) throw new QuorateError('ROWCOUNT_TRIPWIRE', `${lossText(loss)}: ${remedy(loss)}`);
+    if (loss === undefined) return;
+    const why = `${lossText(loss)}: ${remedy(loss)}. ${SEE_RARE_CASES}`;
+    throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
   }
 }

@@ -4,7 +4,6 @@ import {
   keyPragmasAfter,
   mayLose,
   namesOf,
-  type Rebuild,
   type SchemaScript,
 } from '../../../../common/migration-rules/index.ts';
 import {
@@ -24,35 +23,26 @@ import type { ScriptCursor } from '../run-script.ts';
 import type { NewNames } from '../table-tracker.ts';
 import { bothReadings, ifIntended, LossTriggers, WritesCompiler, writesOf } from './actions.ts';
 import { ClearedReferences } from './cleared-references.ts';
-import { type Drop, FunctionDrops, NeedsActions } from './function-drops.ts';
-import { Lineage } from './lineage.ts';
-import { RefilledTables } from './refilled-tables.ts';
-import { SavedRows } from './saved-rows.ts';
-import { TurnedOnKeys } from './turned-on.ts';
+import { RebuildGuesses } from './frozen/rebuild-guesses.ts';
+import { TurnedOnKeys } from './frozen/turned-on.ts';
+import type { KeyOptions } from './key-options.ts';
 import { Violations } from './violations.ts';
 
-const DUPLICATE = new Set(['SQLITE_CONSTRAINT_PRIMARYKEY', 'SQLITE_CONSTRAINT_UNIQUE']);
 const NO_CASCADES =
   'Nothing cascades in a rebuild, or while foreign keys are off: change the referring rows first, put PRAGMA foreign_keys = ON ' +
   'before the changes of rows, or give these a migration of their own';
 
-export interface KeyOptions {
-  readonly mayLoseRows: readonly string[];
-  /** Whether to read the migration as version 0.4.0 did (`lenientUntil`). */
-  readonly lenient?: boolean | undefined;
-  /** The DROPs of a function whose actions an earlier run has turned out to need. */
-  readonly actingDrops?: readonly number[] | undefined;
-  /** Whether the client runs a function again that has thrown. One of version 0.4.0 does not. */
-  readonly mayRerun?: boolean | undefined;
-  /** Whether a key was added by a migration that this one was written without. */
-  readonly isAddedLater?: (key: ForeignKey) => boolean;
-}
-
 /**
  * Decides for each statement of a file, a function or repeatable SQL whether foreign keys act, and checks the result.
- * The rule and its reasons are in src/core/schema/DESIGN.md.
+ *
+ * 1. A rebuild keeps the rows that refer to its table.
+ * 2. After `PRAGMA foreign_keys = OFF`, nothing cascades.
+ * 3. Other changes of rows act as in SQLite.
+ *
+ * The reasons are in src/core/schema/DESIGN.md, and the rare cases in `frozen/`.
  */
 export class ForeignKeyRule {
+  readonly guesses: RebuildGuesses;
   readonly #sql: InternalSql;
   readonly #before: Catalog;
   readonly #script: SchemaScript | undefined;
@@ -62,15 +52,9 @@ export class ForeignKeyRule {
   readonly #compiler: WritesCompiler;
   readonly #violations: Violations;
   readonly #references: ClearedReferences;
-  readonly #lineage = new Lineage();
-  readonly #saved: SavedRows;
-  readonly #refilled: RefilledTables;
   readonly #turnedOn: TurnedOnKeys | undefined;
-  readonly #drops: FunctionDrops;
   /** The tables that were dropped without foreign keys. */
   readonly #dropped = new Set<string>();
-  /** A file's rebuilds that copy the dropped rows back, once a DROP has needed to know. */
-  #returning: readonly Rebuild[] | undefined;
   /** What a function has said so far. */
   #pragmas: KeyPragmas = {};
   #previous = '';
@@ -90,12 +74,8 @@ export class ForeignKeyRule {
     this.#compiler = new WritesCompiler(sql);
     this.#violations = new Violations(sql, before);
     this.#references = new ClearedReferences(sql, (key) => this.#isGuarded(key), options.lenient);
-    const lineage = this.#lineage;
-    const isFunction = script === undefined;
-    this.#refilled = new RefilledTables(sql, lineage, options.mayLoseRows, isFunction);
-    this.#saved = new SavedRows(sql, lineage, this.#refilled, isFunction, this.#beginsOn);
-    this.#drops = new FunctionDrops(sql, lineage, options.actingDrops);
-    if (isFunction || this.#beginsOn) return;
+    this.guesses = new RebuildGuesses(sql, before, script, options);
+    if (script === undefined || this.#beginsOn) return;
     this.#violations.watch(writingWords(script));
     if (options.lenient) return;
     const isPlain =
@@ -117,8 +97,8 @@ export class ForeignKeyRule {
       else if (this.#turnedOn) this.#turnedOn.follow(cursor, execute);
       else this.#sql.connection.withoutForeignKeys(execute);
     } catch (error) {
-      if (!isDuplicate(error)) throw error;
-      const advice = this.#refilled.adviceOnDuplicate(statement);
+      if (!(error instanceof QuorateError)) throw error;
+      const advice = this.guesses.adviceOn(error, statement);
       if (advice === undefined) throw error;
       const { code, message, rawCode, extendedCode, statementIndex } = error;
       const details = { rawCode, extendedCode, statementIndex, cause: error };
@@ -139,23 +119,7 @@ export class ForeignKeyRule {
 
   /** Returns what to add to the error of a function's statement, if this rule has caused it. */
   adviceOn(error: unknown): string | undefined {
-    return isDuplicate(error) ? this.#refilled.adviceOnDuplicate(this.#previous) : undefined;
-  }
-
-  /** The DROPs with whose actions a function that has failed may succeed. */
-  get obstacles(): number[] {
-    return [...this.#drops.wronglySpared, ...this.#refilled.obstacles].map(({ id }) => id);
-  }
-
-  /** Call this at the end of a function, before any other check judges its rows. Throws NeedsActions or MIGRATION_FAILED. */
-  checkDrops(after: Catalog): void {
-    const spared = this.#drops.wronglySpared;
-    if (spared.length > 0) {
-      throw new NeedsActions(`the function does not rebuild ${spared[0].table}`, spared);
-    }
-    this.#saved.check();
-    this.#refilled.check();
-    this.#drops.check(after, this.#options.mayLoseRows, this.#options.lenient);
+    return this.guesses.adviceOn(error, this.#previous);
   }
 
   /** Call this after the last statement. Throws ROWCOUNT_TRIPWIRE, FK_VIOLATION or MIGRATION_FAILED. */
@@ -165,7 +129,7 @@ export class ForeignKeyRule {
     if (isFunction && this.#options.lenient) return;
     const orLenient = this.mayCascade && !this.#options.lenient ? `. ${LENIENT_REMEDY}` : '';
     this.#references.check((loss) => bothReadings(loss) + orLenient);
-    if (!isFunction) this.#refilled.check();
+    if (!isFunction) this.guesses.checkFile();
     this.#violations.check(after, tableNames, NO_CASCADES + orLenient);
   }
 
@@ -174,11 +138,9 @@ export class ForeignKeyRule {
     const { isDml } = classify(statement);
     const writes = this.#compiler.prepareFor(statement);
     const dropped = droppedTable(statement);
-    const drop = dropped === undefined ? undefined : this.#drops.identify(foldCase(dropped));
-    const isSpared = !isOff && drop !== undefined && this.#spares(statement, drop, cursor);
-    if (this.#script?.rebuilds.length !== 0) this.#saved.prepareFor(statement);
+    const isRebuildDrop = this.guesses.prepareFor(statement, isOff, cursor);
     if (!this.#beginsOn) return false;
-    const isEnforced = !isOff && !isSpared && !this.#fillsRebuiltTable(statement);
+    const isEnforced = !isOff && !isRebuildDrop && !this.#fillsRebuiltTable(statement);
     if (!isEnforced && dropped !== undefined) this.#dropped.add(foldCase(dropped));
     if (!isEnforced) this.#violations.watch(namesOf(statement));
     if (dropped !== undefined || isDml) {
@@ -186,47 +148,6 @@ export class ForeignKeyRule {
     }
     if (!isDml) this.#references.prepareForDefinition(statement);
     return isEnforced;
-  }
-
-  /** Whether a DROP TABLE must leave the referring rows alone. A table whose rows are not saved is dropped for good. */
-  #spares(statement: string, found: Drop, cursor: ScriptCursor | undefined): boolean {
-    const { table } = found;
-    if (this.#beginsOn && !this.#saved.has(table)) return false;
-    if (!readForeignKeys(this.#sql).some(({ parent }) => parent === table)) return false;
-    if (cursor !== undefined && !this.#isRebuild(cursor)) return false;
-    const { losses } = writesOf(this.#sql, statement);
-    const emptied = losses.flatMap(({ key, action }) =>
-      action === 'CASCADE' && key.child !== table ? key : [],
-    );
-    // In version 0.4.0 a function's DROP cascaded, and one that saves the referring rows may rely on that.
-    const mayPutBack = emptied.some(({ child }) => this.#saved.has(child));
-    if (mayPutBack && this.#options.lenient) return false;
-    const isFunction = this.#script === undefined;
-    const drop =
-      isFunction && mayPutBack && !this.#options.mayRerun ? { ...found, acts: true } : found;
-    if (isFunction) this.#drops.watch(drop, losses);
-    for (const key of emptied) {
-      this.#saved.keep(key.child, drop);
-      if (this.#beginsOn && !drop.acts) this.#refilled.watch(drop, key);
-    }
-    for (const { key, event, action } of isFunction ? losses : []) {
-      if (event === 'DELETE' && action !== 'CASCADE' && key.child !== table)
-        this.#saved.keepReferences(key, drop);
-    }
-    return !drop.acts;
-  }
-
-  /** Whether a file's current statement is the DROP of a rebuild. */
-  #isRebuild(cursor: ScriptCursor): boolean {
-    const rebuilds = this.#script?.rebuilds ?? [];
-    const isHere = ({ dropped }: Rebuild): boolean => dropped === cursor.position;
-    if (this.#options.lenient || !rebuilds.some(isHere)) return false;
-    if (!this.#beginsOn) return true;
-    const namesRollback =
-      this.#script?.names.has('rollback') ||
-      this.#before.objects.some(({ words }) => words.has('rollback'));
-    this.#returning ??= this.#lineage.findReturning(this.#sql, rebuilds, cursor, namesRollback);
-    return this.#returning.some(isHere);
   }
 
   /**
@@ -280,8 +201,4 @@ export function keepingReferences<T>(
   const result = triggers.run(ifIntended, execute);
   triggers.watch([]);
   return result;
-}
-
-function isDuplicate(error: unknown): error is QuorateError {
-  return error instanceof QuorateError && DUPLICATE.has(error.extendedCode ?? '');
 }

@@ -1,8 +1,8 @@
-import { type changeOf, foldCase, quoteIdentifier } from '../../../../common/sql/index.ts';
-import { type InternalSql, orSqlError, tablesLosingRows } from '../../../engine/index.ts';
-import type { ForeignKey } from '../catalog.ts';
-import { whileCompiling } from '../judgement/compile.ts';
-import { assigns, isClearedSql, type Loss, type Writes } from './actions.ts';
+import { type changeOf, foldCase, quoteIdentifier } from '../../../../../common/sql/index.ts';
+import { type InternalSql, orSqlError, tablesLosingRows } from '../../../../engine/index.ts';
+import type { ForeignKey } from '../../catalog.ts';
+import { whileCompiling } from '../../judgement/compile.ts';
+import { assigns, isClearedSql, type Loss, type Writes } from '../actions.ts';
 
 /**
  * Counts a key's cleared references just before the first INSERT into its table or the first rename, which would hide

@@ -1,14 +1,14 @@
-import { QuorateError } from '../../../../common/base/index.ts';
+import { QuorateError } from '../../../../../common/base/index.ts';
 import {
   type Change,
   changeOf,
   classify,
   foldCase,
   wordsOf,
-} from '../../../../common/sql/index.ts';
-import { ACTION, type InternalSql, orSqlError } from '../../../engine/index.ts';
-import { type ForeignKey, readForeignKeys } from '../catalog.ts';
-import type { Writes } from './actions.ts';
+} from '../../../../../common/sql/index.ts';
+import { ACTION, type InternalSql, orSqlError } from '../../../../engine/index.ts';
+import { type ForeignKey, readForeignKeys } from '../../catalog.ts';
+import type { Writes } from '../actions.ts';
 import { DeletedKeys } from './deleted-keys.ts';
 
 /** A reference to a missing row. */

@@ -1,10 +1,11 @@
-import { mayLose } from '../../../../common/migration-rules/index.ts';
-import { changeOf, quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
-import { type InternalSql, orSqlError } from '../../../engine/index.ts';
-import type { ForeignKey } from '../catalog.ts';
-import { LENIENT_REMEDY } from '../query.ts';
+import { mayLose } from '../../../../../common/migration-rules/index.ts';
+import { changeOf, quoteIdentifier, wordsOf } from '../../../../../common/sql/index.ts';
+import { type InternalSql, orSqlError } from '../../../../engine/index.ts';
+import type { ForeignKey } from '../../catalog.ts';
+import { LENIENT_REMEDY } from '../../query.ts';
 import { type Drop, KEEP_REFERRING, NeedsActions, referringRows } from './function-drops.ts';
 import type { Lineage, Rows } from './lineage.ts';
+import { SEE_RARE_CASES } from './reference.ts';
 
 /** A referring table that a migration may fill again, and the DROP that has kept its rows. */
 export interface Refill {
@@ -112,7 +113,7 @@ export class RefilledTables {
 function whyRefilled({ table, drop }: Refill): string {
   return (
     `the migration rebuilds ${drop.table} and then fills ${table}, which still has its old rows. ${KEEP_REFERRING}. ` +
-    `To replace them, put DELETE FROM ${table} before the DROP. ${LENIENT_REMEDY}`
+    `To replace them, put DELETE FROM ${table} before the DROP. ${LENIENT_REMEDY}. ${SEE_RARE_CASES}`
   );
 }
 
@@ -120,6 +121,6 @@ function whyDoubled({ table, drop }: Refill): string {
   return (
     `the migration saves rows of ${table} and puts them back after it has rebuilt ${drop.table}. A rebuild keeps the rows ` +
     `that refer to its table, so they would be there twice: remove the INSERT into ${table}, or, if it adds other rows, ` +
-    `put PRAGMA foreign_keys = OFF before the rebuild. ${LENIENT_REMEDY}`
+    `put PRAGMA foreign_keys = OFF before the rebuild. ${LENIENT_REMEDY}. ${SEE_RARE_CASES}`
   );
 }

@@ -1,9 +1,9 @@
-import { QuorateError } from '../../../../common/base/index.ts';
-import { mayLose, type SchemaScript } from '../../../../common/migration-rules/index.ts';
-import { classify, foldCase } from '../../../../common/sql/index.ts';
-import { ACTION, type InternalSql } from '../../../engine/index.ts';
-import { LENIENT_REMEDY } from '../query.ts';
-import type { ScriptCursor } from '../run-script.ts';
+import { QuorateError } from '../../../../../common/base/index.ts';
+import { mayLose, type SchemaScript } from '../../../../../common/migration-rules/index.ts';
+import { classify, foldCase } from '../../../../../common/sql/index.ts';
+import { ACTION, type InternalSql } from '../../../../engine/index.ts';
+import { LENIENT_REMEDY } from '../../query.ts';
+import type { ScriptCursor } from '../../run-script.ts';
 import {
   bothReadings,
   type Loss,
@@ -11,10 +11,11 @@ import {
   TURN_OFF,
   type Writes,
   WritesCompiler,
-} from './actions.ts';
+} from '../actions.ts';
+import type { Violations } from '../violations.ts';
 import { DanglingReferences } from './dangling-references.ts';
+import { SEE_RARE_CASES } from './reference.ts';
 import { runsWithoutRefusal } from './runs-without-refusal.ts';
-import type { Violations } from './violations.ts';
 
 /**
  * Runs a file that begins without foreign keys, and turns them on for some statements. Version 0.4.0 ran these without any
@@ -108,7 +109,8 @@ export class TurnedOnKeys {
   #enforce(position: number, execute: () => void): QuorateError | undefined {
     const { connection } = this.#sql;
     const { areDeferred } = this.#script.keyPragmas[position];
-    const remedy = (loss: Loss): string => `${bothReadings(loss)}. ${LENIENT_REMEDY}`;
+    const remedy = (loss: Loss): string =>
+      `${bothReadings(loss)}. ${LENIENT_REMEDY}. ${SEE_RARE_CASES}`;
     let refusal: QuorateError | undefined;
     connection.setForeignKeys(1);
     try {
@@ -133,6 +135,6 @@ function refusalByKey(error: unknown): QuorateError | undefined {
   const { message, statementIndex } = error;
   // The code does not tell RESTRICT from a trigger's RAISE.
   if (!message.includes('FOREIGN KEY constraint failed')) return undefined;
-  const why = `${message}. Change the referring rows first, or ${TURN_OFF}. ${LENIENT_REMEDY}`;
+  const why = `${message}. Change the referring rows first, or ${TURN_OFF}. ${LENIENT_REMEDY}. ${SEE_RARE_CASES}`;
   return new QuorateError('FK_VIOLATION', why, { statementIndex, cause: error });
 }

@@ -1,8 +1,8 @@
-import { RESERVED_PREFIX } from '../../../../common/migration-rules/index.ts';
-import { quoteIdentifier } from '../../../../common/sql/index.ts';
-import type { InternalSql } from '../../../engine/index.ts';
-import { columnsOf, type ForeignKey } from '../catalog.ts';
-import { executePrivileged } from './actions.ts';
+import { RESERVED_PREFIX } from '../../../../../common/migration-rules/index.ts';
+import { quoteIdentifier } from '../../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../../engine/index.ts';
+import { columnsOf, type ForeignKey } from '../../catalog.ts';
+import { executePrivileged } from '../actions.ts';
 
 type Columns = ForeignKey['to'];
 

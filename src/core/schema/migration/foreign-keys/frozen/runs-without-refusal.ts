@@ -1,6 +1,6 @@
-import { QuorateError } from '../../../../common/base/index.ts';
-import type { InternalSql } from '../../../engine/index.ts';
-import { isRejection } from '../query.ts';
+import { QuorateError } from '../../../../../common/base/index.ts';
+import type { InternalSql } from '../../../../engine/index.ts';
+import { isRejection } from '../../query.ts';
 
 const REFUSALS = ['ROWCOUNT_TRIPWIRE', 'FK_VIOLATION'];
 

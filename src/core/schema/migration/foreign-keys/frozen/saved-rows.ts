@@ -1,8 +1,8 @@
-import { type ChangeOf, changeOf, wordsOf } from '../../../../common/sql/index.ts';
-import type { InternalSql } from '../../../engine/index.ts';
-import type { ForeignKey } from '../catalog.ts';
-import { accessRequests } from '../judgement/compile.ts';
-import { assigns, readsKey } from './actions.ts';
+import { type ChangeOf, changeOf, wordsOf } from '../../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../../engine/index.ts';
+import type { ForeignKey } from '../../catalog.ts';
+import { accessRequests } from '../../judgement/compile.ts';
+import { assigns, readsKey } from '../actions.ts';
 import { type Drop, NeedsActions } from './function-drops.ts';
 import { type Lineage, type Rows, sourcesOf, tablesRead } from './lineage.ts';
 import type { Refill, RefilledTables } from './refilled-tables.ts';

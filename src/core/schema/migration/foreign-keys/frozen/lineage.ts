@@ -1,4 +1,4 @@
-import type { Rebuild } from '../../../../common/migration-rules/index.ts';
+import type { Rebuild } from '../../../../../common/migration-rules/index.ts';
 import {
   type Change,
   changeOf,
@@ -7,10 +7,10 @@ import {
   nameAt,
   type Word,
   wordsOf,
-} from '../../../../common/sql/index.ts';
-import { ACTION, type AuthorizerRequest, type InternalSql } from '../../../engine/index.ts';
-import { accessRequests } from '../judgement/compile.ts';
-import type { ScriptCursor } from '../run-script.ts';
+} from '../../../../../common/sql/index.ts';
+import { ACTION, type AuthorizerRequest, type InternalSql } from '../../../../engine/index.ts';
+import { accessRequests } from '../../judgement/compile.ts';
+import type { ScriptCursor } from '../../run-script.ts';
 import { runsWithoutRefusal } from './runs-without-refusal.ts';
 
 /** The rows of one table. They keep their identity when the table is renamed, and a new table of that name has others. */

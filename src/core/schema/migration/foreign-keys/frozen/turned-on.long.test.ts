@@ -15,9 +15,9 @@ import {
   RESEED,
   rebuildMember,
   SEED,
-} from '../../../../../test/support/machine/foreign-key-migrations.ts';
-import { Release } from '../../../../../test/support/machine/schema-cluster.ts';
-import { Connection } from '../../../engine/index.ts';
+} from '../../../../../../test/support/machine/foreign-key-migrations.ts';
+import { Release } from '../../../../../../test/support/machine/schema-cluster.ts';
+import { Connection } from '../../../../engine/index.ts';
 
 it.each([
   ['cascade', RESEED, losing('role'), 'ROWCOUNT_TRIPWIRE'],

@@ -1,11 +1,12 @@
-import { QuorateError } from '../../../../common/base/index.ts';
-import { RESERVED_PREFIX } from '../../../../common/migration-rules/index.ts';
-import { foldCase, quoteIdentifier } from '../../../../common/sql/index.ts';
-import { type InternalSql, orSqlError } from '../../../engine/index.ts';
-import type { Catalog, ForeignKey } from '../catalog.ts';
-import { LENIENT_REMEDY } from '../query.ts';
-import { executePrivileged, isClearedSql, type Loss, lossText } from './actions.ts';
+import { QuorateError } from '../../../../../common/base/index.ts';
+import { RESERVED_PREFIX } from '../../../../../common/migration-rules/index.ts';
+import { foldCase, quoteIdentifier } from '../../../../../common/sql/index.ts';
+import { type InternalSql, orSqlError } from '../../../../engine/index.ts';
+import type { Catalog, ForeignKey } from '../../catalog.ts';
+import { LENIENT_REMEDY } from '../../query.ts';
+import { executePrivileged, isClearedSql, type Loss, lossText } from '../actions.ts';
 import type { Lineage, Rows } from './lineage.ts';
+import { SEE_RARE_CASES } from './reference.ts';
 
 export const KEEP_REFERRING =
   'To keep them, put PRAGMA foreign_keys = OFF before the DROP, and remove any INSERT that puts them back';
@@ -111,7 +112,7 @@ export class FunctionDrops {
           : `To lose all that it does not restore, list ${child} in mayLoseRows by name`;
         const why =
           `the function drops and replaces ${drop.table}. ${lossText(loss)}, and the function does not restore them all. ` +
-          `${KEEP_REFERRING}. ${toLose}. ${LENIENT_REMEDY}`;
+          `${KEEP_REFERRING}. ${toLose}. ${LENIENT_REMEDY}. ${SEE_RARE_CASES}`;
         throw new QuorateError('MIGRATION_FAILED', why);
       }
     }
