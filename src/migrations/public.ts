@@ -5,6 +5,7 @@ export type {
   BrokenStatement,
   DryRunReport,
   Footprint,
+  KeyAction,
   MigrationDryRun,
   MigrationKind,
   RowCountChange,

@@ -96,6 +96,8 @@ export interface MigrationDryRun {
   readonly whyNotOnline?: string | undefined;
   /** Tables whose number of rows changed, a renamed one under its new name; null = the table does not exist. */
   readonly rows: readonly RowChange[];
+  /** What the actions of foreign keys have done. Missing if that was not counted, as by an older version of Quorate. */
+  readonly keyActions?: readonly KeyAction[] | undefined;
   /** Number of rows whose foreign key points nowhere, in the tables that the pending migrations can affect. */
   readonly violationsBefore: number;
   readonly violationsAfter: number;
@@ -130,4 +132,18 @@ export interface RowChange {
   readonly table: string;
   readonly before: number | null;
   readonly after: number | null;
+}
+
+/** What one ON DELETE or ON UPDATE clause has done in the dry run of a migration. */
+export interface KeyAction {
+  /** The referring table, under the name that it had at the time. */
+  readonly table: string;
+  /** The referring columns. */
+  readonly columns: readonly string[];
+  /** The table that they refer to. */
+  readonly parent: string;
+  readonly event: 'DELETE' | 'UPDATE';
+  readonly action: 'CASCADE' | 'SET NULL' | 'SET DEFAULT';
+  /** Number of rows of `table` that the action has deleted or updated. */
+  readonly rows: number;
 }

@@ -3,6 +3,7 @@
 export type {
   DryRunReport,
   Footprint,
+  KeyAction,
   MigrationDryRun,
   RowChange as RowCountChange,
   TableFacts,

@@ -1,5 +1,6 @@
 import { printable } from '../../../common/base/index.ts';
 import { type LintFinding, type MigrationPlan, runsOnline } from '../../../migrations/index.ts';
+import type { KeyAction } from '../../../migrations/public.ts';
 
 type DryRun = NonNullable<MigrationPlan['rehearsal']>;
 type Tried = DryRun['migrations'][number];
@@ -41,7 +42,18 @@ function triedLines(tried: Tried): readonly string[] {
       ({ table, before, after }) =>
         `  rows of ${table}: ${before ?? 'new table'} → ${after ?? 'dropped'}`,
     ),
+    ...(tried.keyActions ?? []).map((each) => `  ${keyActionText(each)}`),
     ...violations,
     `  schema fingerprint ${fingerprint.slice(0, 16)}`,
   ];
+}
+
+function keyActionText({ table, columns, event, action, rows }: KeyAction): string {
+  const [noun, verb] = {
+    CASCADE: event === 'DELETE' ? ['row', 'deleted'] : ['reference', 'updated'],
+    'SET NULL': ['reference', 'cleared'],
+    'SET DEFAULT': ['reference', 'reset'],
+  }[action];
+  const key = columns.length === 1 ? columns[0] : `(${columns.join(', ')})`;
+  return `${table}.${key}: ${rows} ${noun}${rows === 1 ? '' : 's'} ${verb} by ON ${event} ${action}`;
 }

@@ -1,12 +1,18 @@
 import { failureOf, must, SQLITE } from '../../../common/base/index.ts';
-import { type DryRunStep, namesOf, type RowChange } from '../../../common/migration-rules/index.ts';
+import {
+  type DryRunStep,
+  type MigrationDryRun,
+  namesOf,
+  type RowChange,
+} from '../../../common/migration-rules/index.ts';
 import { foldCase } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
 import { affectedNames } from './checks/affected-tables.ts';
 import { countRows } from './checks/row-counts.ts';
-import { pairNames } from './schema-difference.ts';
-import type { NewNames } from './table-tracker.ts';
+import { pairNames, schemaDifference } from './schema-difference.ts';
+import { schemaFingerprint } from './store.ts';
+import { type NewNames, TableTracker } from './table-tracker.ts';
 
 type RowCounts = ReadonlyMap<string, number>;
 
@@ -40,6 +46,25 @@ export function measuring(
   };
 }
 
+/** Returns the part of a migration's report that says what it has changed. */
+export function measuredChanges(
+  sql: InternalSql,
+  before: Measured,
+  after: Measured,
+  tracker = new TableTracker(sql, before.catalog),
+): Pick<
+  MigrationDryRun,
+  'rows' | 'violationsBefore' | 'violationsAfter' | 'fingerprint' | 'changes'
+> {
+  return {
+    rows: rowChanges(before.rows, after.rows, tracker.tableNames),
+    violationsBefore: before.violations,
+    violationsAfter: after.violations,
+    fingerprint: schemaFingerprint(sql),
+    changes: schemaDifference(before.catalog, after.catalog, tracker),
+  };
+}
+
 /** Returns 0 if a key refers to an unsuitable column: SQLite reports that on use. */
 function countViolations(sql: InternalSql, table: string): number {
   try {
@@ -51,7 +76,7 @@ function countViolations(sql: InternalSql, table: string): number {
 }
 
 /** A renamed table is listed under its new name, and only if its number of rows has changed. */
-export function rowChanges(before: RowCounts, after: RowCounts, tableNames: NewNames): RowChange[] {
+function rowChanges(before: RowCounts, after: RowCounts, tableNames: NewNames): RowChange[] {
   const count = (counts: RowCounts, table: string | undefined): number | null =>
     table === undefined ? null : must(counts.get(table));
   return pairNames(before.keys(), after.keys(), tableNames)

@@ -32,6 +32,8 @@ import {
 import { needsOtherNamespaces } from './other-namespaces.ts';
 import { copySchema, withScratch } from './schema-copy.ts';
 
+type Run = Generator<undefined, OrderResult>;
+
 /**
  * Tries all pending migrations on a copy of a committed version, with the same code that runs them, and reports the
  * results. Yields between migrations and between batches, so that others may use the thread. Throws QuorateError: why
@@ -44,15 +46,15 @@ export function* dryRunSteps(
 ): Generator<undefined, DryRunReport> {
   const pin = source.pinPublished();
   const memoryPages = Math.ceil(platform.limits.rehearsalBytes / PAGE_SIZE_BYTES);
-  // Both migration orders are tried on the same database version, so concurrent writes cannot cause a difference.
-  function* tryAll(order: Order): Generator<undefined, OrderResult> {
+  // All runs begin with the same database version, so concurrent writes cannot cause a difference.
+  function* onCopy(run: (copy: ForkStore) => Run): Run {
     const file = new SpilledPages(platform.temporaryFile);
     const whole = new ForkStore(source.memory, { memoryPages, file });
     whole.begin(pin.version, pin);
     const copy = request.withoutRows ? emptyCopy({ memoryPages, file }) : whole;
     try {
       if (request.withoutRows && !request.fromScratch) takeSchema(platform.engine, whole, copy);
-      const result = yield* tryAmongOthers(platform, copy, request, order);
+      const result = yield* run(copy);
       if (file.failure === undefined) return result;
     } catch (error) {
       if (file.failure === undefined) throw error;
@@ -65,8 +67,30 @@ export function* dryRunSteps(
       'free some disk space, or test the migrations on a restored backup';
     throw new QuorateError('REHEARSAL_TOO_LARGE', why);
   }
+  const tryAll = (order: Order): Run =>
+    onCopy((copy) => tryAmongOthers(platform, copy, request, order));
+  /** The triggers that count get a run of their own, so that they change no outcome and no measured time. */
+  function* withKeyActions(
+    tried: readonly MigrationDryRun[],
+  ): Generator<undefined, readonly MigrationDryRun[]> {
+    const last = tried.findLastIndex(
+      ({ outcome, keyActions }) => outcome === 'applied' && keyActions === undefined,
+    );
+    if (last < 0 || !isMeasuring(request)) return tried;
+    const needed = new Set(tried.slice(0, last + 1).map(({ name }) => name));
+    const steps = request.steps.filter(({ name }) => needed.has(name));
+    const { migrations } = yield* onCopy((copy) =>
+      tryInOrder(platform, copy, { ...request, steps }, 'early', true),
+    );
+    const counted = new Map(migrations.map(({ name, keyActions }) => [name, keyActions]));
+    return tried.map((each) => ({
+      ...each,
+      keyActions: each.keyActions ?? counted.get(each.name),
+    }));
+  }
   try {
-    const { index, version, migrations, sum } = yield* tryAll('early');
+    const { index, version, migrations: tried, sum } = yield* tryAll('early');
+    const migrations = yield* withKeyActions(tried);
     const isReordered = isMeasuring(request) && canReorder(migrations);
     const late = isReordered ? differences(sum, (yield* tryAll('late')).sum) : undefined;
     const { namespace } = request.manifest.manifest;
@@ -82,7 +106,7 @@ function* tryAmongOthers(
   copy: ForkStore,
   request: DryRunRequest,
   order: Order,
-): Generator<undefined, OrderResult> {
+): Run {
   const result = yield* tryInOrder(platform, copy, request, order);
   const { migrations } = result;
   const failed = migrations.find(

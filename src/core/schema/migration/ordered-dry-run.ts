@@ -10,7 +10,6 @@ import {
 } from '../../../common/base/index.ts';
 import {
   type BrokenStatement,
-  breaksOlderCode,
   type DryRunReport,
   type DryRunRequest,
   type DryRunStep,
@@ -20,12 +19,10 @@ import {
   type ManifestEntry,
   type MigrationDryRun,
   namesOf,
-  olderParticipants,
   parseColumnChange,
   pending,
   presenceOf,
   type SchemaScript,
-  type SentStatement,
   schemaScript,
   stallLimit,
   tooSlowText,
@@ -39,15 +36,17 @@ import type { LostColumns } from './checks/lost-columns.ts';
 import { omittedRules } from './column-change/omitted-rules.ts';
 import { changeOfStep } from './column-change/steps.ts';
 import type { LockOut } from './compatibility.ts';
-import { type Measured, measuring, rowChanges } from './dry-run-measures.ts';
+import { measuredChanges, measuring } from './dry-run-measures.ts';
 import { notReached, skipped } from './dry-run-results.ts';
 import { FootprintWatch } from './footprint.ts';
+import { ActionCounter, tablesActedOn } from './foreign-keys/action-counter.ts';
+import { olderStatements } from './older-statements.ts';
 import { repeat } from './repeat.ts';
-import { meaningOf, schemaDifference } from './schema-difference.ts';
-import { applyBatch, applyScript, prepare } from './schema-transaction.ts';
+import { meaningOf } from './schema-difference.ts';
+import { type AroundStatement, applyBatch, applyScript, prepare } from './schema-transaction.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { tableFacts } from './table-facts.ts';
-import { TableTracker } from './table-tracker.ts';
+import type { TableTracker } from './table-tracker.ts';
 
 /** Assumed replication speed in bytes per millisecond (20 MB/s). The report states this assumption. */
 export const BYTES_PER_MS = 20_000;
@@ -84,14 +83,18 @@ export function isMeasuring({ withoutRows, withoutCounts }: DryRunRequest): bool
   return !withoutRows && !withoutCounts;
 }
 
-/** Tries all pending migrations in one order, on a private copy of the database. */
+/**
+ * Tries all pending migrations in one order, on a private copy of the database. Unless it `countsActions`, a migration in
+ * which a foreign key may have acted has no `keyActions`.
+ */
 export function* tryInOrder(
   platform: DryRunPlatform,
   copy: ForkStore,
   request: DryRunRequest,
   order: Order,
+  countsActions = false,
 ): Generator<undefined, OrderResult> {
-  const dryRun = new OrderedDryRun(platform, copy, request);
+  const dryRun = new OrderedDryRun(platform, copy, request, countsActions);
   try {
     return yield* dryRun.run(order);
   } finally {
@@ -107,7 +110,9 @@ class OrderedDryRun {
   readonly #request: DryRunRequest;
   readonly #open: () => Connection;
   readonly #tried = new Map<string, MigrationDryRun>();
+  readonly #countsActions: boolean;
   #sql: InternalSql;
+  #counter: ActionCounter | undefined;
   /** Number of pages that the last commit wrote. */
   #written = 0;
   /** What the last migration has done to tables and columns; undefined if it was no SQL, or failed. */
@@ -118,7 +123,13 @@ class OrderedDryRun {
   /** Whether the deadline has interrupted a statement. */
   #isLate = false;
 
-  constructor(platform: DryRunPlatform, copy: ForkStore, request: DryRunRequest) {
+  constructor(
+    platform: DryRunPlatform,
+    copy: ForkStore,
+    request: DryRunRequest,
+    countsActions: boolean,
+  ) {
+    this.#countsActions = countsActions;
     this.#clock = platform.clock;
     this.#transactionBytes = platform.limits.transactionBytes;
     this.#whyNotOnline = platform.whyNotOnline;
@@ -187,7 +198,8 @@ class OrderedDryRun {
     const state = this.#store.stateFor(manifest);
     const tried = this.#tried;
     const due = steps.filter(({ name }) => !isApplied(manifest, state, name));
-    const measure = isMeasuring(this.#request) ? measuring(this.#sql, due) : undefined;
+    const measure =
+      isMeasuring(this.#request) && !this.#countsActions ? measuring(this.#sql, due) : undefined;
     let before = measure?.(this.#sql);
     let repeated: MigrationDryRun[] | undefined;
     const virtual = this.#request.withoutCounts ? undefined : new BrokenVirtualTables();
@@ -199,7 +211,9 @@ class OrderedDryRun {
       const isMeasured = result.outcome !== 'skipped';
       tried.set(
         next.name,
-        before && after && isMeasured ? this.#compared(result, before, after) : result,
+        before && after && isMeasured
+          ? { ...result, ...measuredChanges(this.#sql, before, after, this.#tracker) }
+          : result,
       );
       before = after;
       virtual?.look(this.#sql, next.name);
@@ -257,6 +271,8 @@ class OrderedDryRun {
     this.#reconnect();
     this.#tracker = undefined;
     const result: Result = { ...skipped(entry, ''), outcome: 'applied' };
+    if (this.#countsActions) this.#counter = new ActionCounter(this.#sql);
+    else if (isMeasuring(this.#request)) result.keyActions = [];
     const watch = this.#request.fromScratch
       ? new FootprintWatch(this.#sql, this.#tried)
       : undefined;
@@ -285,6 +301,7 @@ class OrderedDryRun {
         result.entryPages += this.#written;
         if (!over) yield;
       }
+      if (this.#counter) result.keyActions = this.#counter.actions;
     } catch (error) {
       const at = error instanceof QuorateError ? error.statementIndex : undefined;
       const failure = this.#failure(error);
@@ -331,19 +348,6 @@ class OrderedDryRun {
     return { canRunOnline: whyNotOnline === undefined, whyNotOnline };
   }
 
-  /** Adds to a migration's report what it has changed. */
-  #compared(result: MigrationDryRun, before: Measured, after: Measured): MigrationDryRun {
-    const tracker = this.#tracker ?? new TableTracker(this.#sql, before.catalog);
-    return {
-      ...result,
-      rows: rowChanges(before.rows, after.rows, tracker.tableNames),
-      violationsBefore: before.violations,
-      violationsAfter: after.violations,
-      fingerprint: schemaFingerprint(this.#sql),
-      changes: schemaDifference(before.catalog, after.catalog, tracker),
-    };
-  }
-
   /** Runs a migration's SQL, or one batch of a backfill, and updates `result`. True = the migration is complete. */
   #step(
     entry: ManifestEntry,
@@ -370,7 +374,22 @@ class OrderedDryRun {
       const names = new Set(namesOf(step.batch?.step ?? step.sql));
       result.tables = tableFacts(before, after, names, lost);
     };
-    const context = { store, program, entry, request, clock, onSchemas, startedMs: clock.wallMs() };
+    const aroundStatement: AroundStatement = (statement, execute) => {
+      if (this.#counter) return this.#counter.follow(statement, execute);
+      if (result.keyActions && tablesActedOn(sql, statement).length > 0)
+        result.keyActions = undefined;
+      return execute();
+    };
+    const context = {
+      store,
+      program,
+      entry,
+      request,
+      clock,
+      onSchemas,
+      aroundStatement,
+      startedMs: clock.wallMs(),
+    };
     const { batch } = step;
     this.#written = 0;
     if (batch !== undefined) {
@@ -387,7 +406,7 @@ class OrderedDryRun {
     const { renames, auto } = step;
     const isJudged = (auto ?? renames) !== undefined;
     const tried: ManifestEntry = isJudged ? { ...entry, kind: 'expand', renames, auto } : entry;
-    const older = { statements: this.#olderStatements(tried), onBroken };
+    const older = { statements: olderStatements(store, tried, this.#request.statements), onBroken };
     result.kind = tried.kind;
     const beforeLockOut = ({ why, fix, isBreaking, isUndecided }: LockOut): void => {
       if (isUndecided) return;
@@ -418,16 +437,6 @@ class OrderedDryRun {
     );
     Object.assign(result, { statements, pages });
     return true;
-  }
-
-  /** Returns the statements that older instances may still send; none if the migration waits for them to stop. */
-  #olderStatements(entry: ManifestEntry): readonly SentStatement[] {
-    const { statements } = this.#request;
-    if (statements.length === 0 || breaksOlderCode(entry)) return [];
-    const older = olderParticipants(this.#store.situation(), entry).map(({ manifest }) => manifest);
-    const declarations = [...new Set(statements.map(({ declaration }) => declaration))];
-    const wanted = declarations.filter((each) => older.includes(this.#store.manifestOf(each)));
-    return statements.filter(({ declaration }) => wanted.includes(declaration));
   }
 
   /** Returns why the migration failed. Errors that end the whole dry run are thrown. */

@@ -56,6 +56,10 @@ const TEXT_CHARACTERS_MAX = 64 * 1024;
 /** Result of a migration that was applied. */
 export type MigrationReport = ReturnType<SchemaTransaction['finish']>;
 
+export type AroundStatement = <T>(statement: string, execute: () => T) => T;
+
+const DIRECTLY: AroundStatement = (_, execute) => execute();
+
 /** A migration that is being applied. */
 export interface MigrationContext extends CompatibilityContext {
   /** `change` is the line of a column change, if the migration is its first step. */
@@ -70,6 +74,8 @@ export interface MigrationContext extends CompatibilityContext {
   readonly older?: OlderStatements | undefined;
   /** Called before each of the migration's statements. */
   readonly onStatement?: ((statement: string) => void) | undefined;
+  /** Runs each of the migration's statements, with foreign keys set as they are for that statement. */
+  readonly aroundStatement?: AroundStatement | undefined;
   /** Called with what the migration's statements have done, before it is recorded. */
   readonly onEffects?: ((tracker: TableTracker, cautions: readonly string[]) => void) | undefined;
   /** Whether to find out what the statements do not copy, for which each is compiled several times. */
@@ -136,12 +142,14 @@ export function applyBatch(
   context: MigrationContext,
   batch: BatchSpecification,
 ): BatchReport & Partial<MigrationReport> {
-  const { store, entry, request } = context;
+  const { store, entry, request, aroundStatement = DIRECTLY } = context;
   const change = changeOfStep(context, 'fill');
   const step: RangeChange = (after, upto, compares) =>
     keepingLaterValues(context, appliedFirst(context, request.overtakenBy), batch.step, () =>
       keepingReferences(store.sql, batch.step, request.mayLoseRows, () =>
-        runStep(store.sql, entry.name, batch, { after, upto }, request.mayLoseRows, compares),
+        aroundStatement(batch.step, () =>
+          runStep(store.sql, entry.name, batch, { after, upto }, request.mayLoseRows, compares),
+        ),
       ),
     );
   const done =
@@ -214,7 +222,9 @@ export class SchemaTransaction {
     this.context.onStatement?.(statement);
     if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
-    const tracked = (): void => this.#tracker.follow(statement, execute);
+    const { aroundStatement = DIRECTLY } = this.context;
+    const tracked = (): void =>
+      this.#tracker.follow(statement, () => aroundStatement(statement, execute));
     // These checks compile the statement, and must see the actions that it will run with.
     const watched = (): void => {
       this.#emptiedColumns.prepareFor(statement);
