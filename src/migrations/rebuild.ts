@@ -1,4 +1,5 @@
 import { QuorateError } from '../common/base/index.ts';
+import { REBUILT_SUFFIX } from '../common/migration-rules/index.ts';
 import {
   find,
   findOutside,
@@ -30,12 +31,11 @@ export interface RebuildOptions extends StepOptions {
   readonly indexes?: readonly string[] | undefined;
 }
 
-const TEMPORARY = '__rebuilt';
 const CONSTRAINTS = ['constraint', 'primary', 'unique', 'check', 'foreign'];
 
 /**
  * Rebuilds a table, for changes that ALTER TABLE cannot make: foreign keys off, new table, copy, drop, rename. Keeps
- * references, indexes, triggers, views and AUTOINCREMENT counters. Rolls back if rows are lost, unless `mayLoseRows`
+ * rowids, references, indexes, triggers, views and AUTOINCREMENT counters. Rolls back if rows are lost, unless `mayLoseRows`
  * names the table. Throws BAD_MIGRATIONS when `create` is not a plain `create table` of this table.
  * @example
  * rebuildTable('0015_not_null', { table: 'orders', copy: { qty: 'coalesce(qty, 1)' },
@@ -58,13 +58,14 @@ export function rebuildTable(name: string, options: RebuildOptions): SqlStep {
   const copied = expressions.filter(({ expression }) => expression !== null);
   if (copied.length === 0) throw bad(name, 'no column would be copied from the old table');
   const old = quoteIdentifier(table);
-  const fresh = quoteIdentifier(`${table}${TEMPORARY}`);
+  const fresh = quoteIdentifier(`${table}${REBUILT_SUFFIX}`);
   const statements = [
     'pragma foreign_keys = off',
     'pragma legacy_alter_table = on',
     ...drops.map((each) => `drop index if exists ${quoteIdentifier(each)}`),
     ...drops.map((each) => `drop trigger if exists ${quoteIdentifier(each)}`),
     `create table ${fresh}${shape.definition}`,
+    // The leader adds the rowids to this statement (`keepingRowids`).
     `insert into ${fresh} (${copied.map(({ column }) => quoteIdentifier(column)).join(', ')})
   select ${copied.map(({ expression }) => expression).join(', ')} from ${old}`,
     ...(shape.autoincrement ? sequenceOf(table) : []),
@@ -82,7 +83,7 @@ export function rebuildTable(name: string, options: RebuildOptions): SqlStep {
 
 /** Keeps the AUTOINCREMENT counter, so that no id is given twice. */
 function sequenceOf(table: string): string[] {
-  const [old, fresh] = [quoteText(table), quoteText(`${table}${TEMPORARY}`)];
+  const [old, fresh] = [quoteText(table), quoteText(`${table}${REBUILT_SUFFIX}`)];
   return [
     `delete from sqlite_sequence where name = ${fresh} and exists (select 1 from sqlite_sequence where name = ${old} collate nocase)`,
     `insert into sqlite_sequence (name, seq) select ${fresh}, seq from sqlite_sequence where name = ${old} collate nocase`,

@@ -1,6 +1,9 @@
 import { type Change, foldCase } from '../sql/index.ts';
 import { listedNames, optionComments } from './file-options.ts';
 
+/** `rebuildTable` appends this to the name of the new table. It is part of the SQL, and so of recorded checksums. */
+export const REBUILT_SUFFIX = '__rebuilt';
+
 /** A table that a script drops, and whose name it gives to another table. Positions are those of statements. */
 export interface Rebuild {
   /** In lower case. */

@@ -13,11 +13,19 @@ interface Definition {
  * if it is contentless. Undefined if the table stores its own content, or if `create` defines something else.
  */
 export function fts5ContentOption(create: string): string | undefined {
+  return fts5Option(create, 'content');
+}
+
+/** Returns an option of an FTS5 table; undefined if it is not set, or if `create` defines something else. */
+export function fts5Option(
+  create: string,
+  name: 'content' | 'content_rowid' | 'columnsize',
+): string | undefined {
   const words = wordsOf(create);
   if (!isAt(words, 0, 'create', 'virtual', 'table')) return undefined;
   const module = nameAt(words, nameAt(words, 3).end + 1);
   if (module.name !== 'fts5') return undefined;
-  const option = partsIn(words, module.end).find((part) => isAt(part, 0, 'content', '='));
+  const option = partsIn(words, module.end).find((part) => isAt(part, 0, name, '='));
   return option && (option[2]?.written ?? '');
 }
 

@@ -7,6 +7,7 @@ import {
   keepingSettings,
 } from '../../engine/index.ts';
 import { refuseCopyOfMissingColumn } from './checks/missing-columns.ts';
+import { keepingRowids } from './kept-rowids.ts';
 import { executeCounted, statementFailure } from './query.ts';
 import { RecreatedObjects } from './recreated-objects.ts';
 
@@ -34,7 +35,7 @@ export function runScript(
   function executeAt(position: number): void {
     const statement = statements[position];
     try {
-      executeCounted(connection, statement, quotes);
+      executeCounted(connection, keepingRowids(sql, script, statement), quotes);
       if (quotes === 'names-and-texts') refuseCopyOfMissingColumn(sql, statement);
     } catch (error) {
       const place = `${name}: statement ${position + 1} of ${statements.length} failed`;

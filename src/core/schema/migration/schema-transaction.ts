@@ -25,6 +25,7 @@ import {
   refuseUndoingLater,
 } from './checks/late-contract.ts';
 import { LostColumns } from './checks/lost-columns.ts';
+import { MovedRowids } from './checks/moved-rowids.ts';
 import { runChecks, watchSafety } from './checks/safety.ts';
 import { fillChange } from './column-change/fill.ts';
 import {
@@ -177,6 +178,7 @@ export class SchemaTransaction {
   readonly #keys: ForeignKeyRule;
   readonly #checkSafety: ReturnType<typeof watchSafety>;
   readonly #emptiedColumns: EmptiedColumns;
+  readonly #movedRowids: MovedRowids | undefined;
   readonly #keepCounters: ReturnType<typeof keepCounters>;
 
   /** Runs the migration's first checks (throws PRECHECK_FAILED). No `script` = it is code, and may touch any table. */
@@ -209,6 +211,9 @@ export class SchemaTransaction {
     });
     this.#checkSafety = watchSafety(store.sql, before, counted, request, this.#keys);
     this.#emptiedColumns = new EmptiedColumns(store.sql, atRisk);
+    // An online migration keeps the rowids.
+    if (!context.prepared && !request.lenient)
+      this.#movedRowids = new MovedRowids(store.sql, before);
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
     const followsColumns =
@@ -222,6 +227,7 @@ export class SchemaTransaction {
     this.context.onStatement?.(statement);
     if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
+    this.#movedRowids?.prepareFor(statement);
     const { aroundStatement = DIRECTLY } = this.context;
     const tracked = (): void =>
       this.#tracker.follow(statement, () => aroundStatement(statement, execute));
@@ -237,6 +243,7 @@ export class SchemaTransaction {
   /** Call this before each statement of the migration's function. */
   prepareFor(statement: string): void {
     this.#tracker.prepareFor(statement);
+    this.#movedRowids?.prepareFor(statement);
     this.#keys.prepareFor(statement);
     this.#emptiedColumns.prepareFor(statement);
   }
@@ -285,6 +292,7 @@ export class SchemaTransaction {
     this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));
+    this.#movedRowids?.check();
     if (entry.kind === 'expand') this.#keepCounters(after, tableNames);
     if (isDefining) keepChangesExact(store, entry.name, this.#before);
     runChecks(store.sql, request.after, 'after');

@@ -1,0 +1,56 @@
+import {
+  find,
+  foldCase,
+  fts5Option,
+  isAt,
+  nameAt,
+  outdatedFullTextIndexes,
+  ROWID_NAMES,
+  wordsOf,
+} from '../../../../common/sql/index.ts';
+import type { Catalog, SchemaObject } from '../catalog.ts';
+
+/** A virtual table that refers to the rows of a table or view by number. */
+export interface RowidIndex {
+  readonly index: SchemaObject;
+  /** The table or view, and its column that has these numbers. */
+  readonly source: string;
+  readonly key: string;
+  /** Whether it is an FTS5 table with external content, which SQLite can check and rebuild. Otherwise a trigger fills it. */
+  readonly isExternal: boolean;
+}
+
+/** Returns the indexes that exist `now` over a table or view. A migration may have dropped the triggers from `before` it. */
+export function rowidIndexesOf(table: string, now: Catalog, before: Catalog): RowidIndex[] {
+  const schema = now.objects.map(({ type, name, definition }) => ({ type, name, sql: definition }));
+  const dependent = outdatedFullTextIndexes(schema, [table]);
+  const triggers = [...before.objects, ...now.objects].filter(
+    (each) => each.type === 'trigger' && each.table === table,
+  );
+  const filled = triggers.flatMap(tablesGivenRowids);
+  return now.objects.flatMap((index): RowidIndex[] => {
+    if (index.storage !== 'virtual' || index.name === table) return [];
+    const source = fts5Option(index.definition, 'content');
+    if (!source)
+      return filled.includes(index.name)
+        ? [{ index, source: table, key: 'rowid', isExternal: false }]
+        : [];
+    if (foldCase(source) !== table && !dependent.includes(index.name)) return [];
+    const key = fts5Option(index.definition, 'content_rowid') ?? 'rowid';
+    return [{ index, source, key, isExternal: true }];
+  });
+}
+
+/** Returns the tables into which a trigger inserts `new.rowid`. The authorizer does not say where a value goes. */
+function tablesGivenRowids({ definition }: SchemaObject): string[] {
+  const words = wordsOf(definition);
+  return words.flatMap((_, at) => {
+    if (!isAt(words, at, 'into')) return [];
+    const insert = words.slice(at, find(words, [';'], at));
+    const hasRowid = insert.some(
+      ({ written }, i) =>
+        isAt(insert, i - 2, 'new', '.') && ROWID_NAMES.includes(foldCase(written)),
+    );
+    return hasRowid ? nameAt(insert, 1).name : [];
+  });
+}
