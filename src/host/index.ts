@@ -1,3 +1,4 @@
+export { DumpedIndex, type ExternalIndex } from './dumped-index.ts';
 export {
   directoryAddress,
   type Identity,

@@ -4,6 +4,7 @@ import { QuorateError, type Value } from '../../../common/base/index.ts';
 import {
   classify,
   foldCase,
+  fts5ContentOption,
   plainIdentifier,
   quoteIdentifier,
   quoteText,
@@ -11,9 +12,10 @@ import {
   sqlValue,
 } from '../../../common/sql/index.ts';
 import { UsageError } from '../../../settings/index.ts';
-import { columnNames, fts5Content } from '../load/virtual-tables.ts';
+import { literalRows } from '../load/exact-values.ts';
+import { countRows, fts5Command, indexedRows } from '../load/external-index.ts';
+import { columnNames } from '../load/virtual-tables.ts';
 import type { ShellSession } from '../shell-session.ts';
-import { exactColumn, exactLiteral } from './exact-values.ts';
 import { withSemicolon } from './schema.ts';
 import type { ShellCommands } from './shell-command.ts';
 
@@ -23,6 +25,9 @@ const OPTIONS = ['--data-only', '--nosys', '--preserve-rowids', '--newlines'];
 const FLUSH_LENGTH = 64 * 1024;
 /** Matches Quorate's internal tables, such as the migration history, which users cannot write and dumps omit. */
 const INTERNAL_NAME = /^__quorate_/i;
+/** Finds a table's INTEGER PRIMARY KEY. Any other primary key has an index. */
+const INTEGER_KEY = `SELECT 1 FROM pragma_table_info(?1)
+  WHERE pk AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk')`;
 
 interface SchemaObject {
   readonly type: string;
@@ -42,6 +47,8 @@ class Dump {
   #written = 0;
   #isSchemaWritable = false;
   #hasStatistics = false;
+  /** For --data-only: the full-text indexes to rebuild once all tables have their rows. */
+  readonly #rebuilt: string[] = [];
 
   constructor(session: ShellSession, connection: DatabaseConnection, options: ReadonlySet<string>) {
     this.#session = session;
@@ -53,15 +60,17 @@ class Dump {
     const hasSchema = !this.#options.has('--data-only');
     this.#line('PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;');
     const tables = objects.filter(({ type }) => type === 'table');
+    // A virtual table may refer to any table's rows by rowid.
+    const keepsRowids = hasSchema && tables.some(isVirtual);
     for (const object of tables) {
       if (INTERNAL_NAME.test(object.name))
         this.#line(`-- left out: the internal table ${object.name}; quorate backup includes it`);
       else if (/^sqlite_/i.test(object.name)) await this.#statistics(object.name);
-      else if (classify(object.sql).target?.type !== 'virtual table')
-        await this.#table(object, hasSchema);
+      else if (!isVirtual(object)) await this.#table(object, hasSchema, keepsRowids);
       else if (hasSchema) this.#schemaRow(object);
       else await this.#virtualRows(object);
     }
+    for (const name of this.#rebuilt) this.#line(`${fts5Command(name, 'rebuild')};`);
     if (!this.#options.has('--nosys')) await this.#counters(tables);
     for (const { type, name, sql } of objects) {
       if (hasSchema && type !== 'table' && !INTERNAL_NAME.test(name))
@@ -72,10 +81,25 @@ class Dump {
     this.#flush();
   }
 
-  async #table({ name, sql }: SchemaObject, hasSchema: boolean): Promise<void> {
+  async #table(
+    { name, sql }: SchemaObject,
+    hasSchema: boolean,
+    keepsRowids: boolean,
+  ): Promise<void> {
     const create = sql.replace(/^CREATE TABLE (?=['"])/, 'CREATE TABLE IF NOT EXISTS ');
     if (hasSchema) this.#line(withSemicolon(create));
-    await this.#rows(name);
+    if (keepsRowids && (await this.#wouldBeRenumbered(name))) await this.#rows(name, true);
+    else await this.#rows(name);
+  }
+
+  /** Whether a table's rowids have gaps, and no INTEGER PRIMARY KEY holds them. */
+  async #wouldBeRenumbered(table: string): Promise<boolean> {
+    const connection = this.#connection;
+    const rowid = await this.#rowidName(table, await columnNames(connection, table));
+    if (rowid === undefined || (await connection.first(INTEGER_KEY, [table])) !== undefined)
+      return false;
+    const gaps = `SELECT min(${rowid}) <> 1 OR max(${rowid}) <> count(*) AS found FROM ${quoteIdentifier(table)}`;
+    return (await connection.first<{ found: number | null }>(gaps))?.found === 1;
   }
 
   async #statistics(name: string): Promise<void> {
@@ -95,11 +119,21 @@ class Dump {
 
   /** For --data-only: writes a virtual table's rows instead of its shadow tables. The target must have the table. */
   async #virtualRows({ name, sql }: SchemaObject): Promise<void> {
-    const content = fts5Content(sql);
+    const content = fts5ContentOption(sql);
     const table = plainIdentifier(name);
-    if (content === 'own') await this.#rows(name, true);
-    else if (content === 'other') this.#line(`INSERT INTO ${table}(${table}) VALUES('rebuild');`);
-    else this.#line(`-- left out: ${table}, which is a contentless full-text table (content='')`);
+    if (content === undefined) await this.#rows(name, true);
+    else if (content === '')
+      this.#line(`-- left out: ${table}, which is a contentless full-text table (content='')`);
+    else {
+      const indexed = await indexedRows(this.#connection, name, sql);
+      if (indexed === undefined || indexed >= (await countRows(this.#connection, content)))
+        this.#rebuilt.push(name);
+      else {
+        const note = `left out: the full-text index ${table}, which has only some rows of its table. Unless triggers fill it in the target, dump without --data-only`;
+        this.#line(`-- ${note}`);
+        console.error(note);
+      }
+    }
   }
 
   async #rows(name: string, hasRowids = this.#options.has('--preserve-rowids')): Promise<void> {
@@ -111,10 +145,8 @@ class Dump {
       if (rowid !== undefined) columns.unshift(rowid);
       head += `(${columns.join(',')})`;
     }
-    const select = `SELECT ${columns.map(exactColumn).join(',')} FROM ${quoteIdentifier(name)}`;
-    const options = { integers: 'bigint', signal: this.#session.signal } as const;
-    for await (const row of this.#connection.stream(select, [], options)) {
-      this.#line(`${head} VALUES(${Array.from(row, exactLiteral).join(',')});`);
+    for await (const row of literalRows(this.#connection, name, columns, this.#session.signal)) {
+      this.#line(`${head} VALUES${row};`);
     }
   }
 
@@ -163,6 +195,10 @@ class Dump {
     this.#lines = [];
     this.#length = 0;
   }
+}
+
+function isVirtual({ sql }: SchemaObject): boolean {
+  return classify(sql).target?.type === 'virtual table';
 }
 
 /** Throws TEXT_UNREADABLE for a definition that a dump would change, since SQL has no escapes for names. */

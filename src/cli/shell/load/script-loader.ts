@@ -42,10 +42,13 @@ export class ScriptLoader {
     this.#session = session;
     this.#runner = runner;
     this.#queue = new StatementQueue(session, (statement) => this.#run(statement));
-    this.#virtualTables = new VirtualTables(async () => {
-      await this.#queue.flush();
-      return await session.connection();
-    });
+    this.#virtualTables = new VirtualTables(
+      async () => {
+        await this.#queue.flush();
+        return await session.connection();
+      },
+      () => this.#retryPostponedInserts(),
+    );
   }
 
   /** Runs the statement, or buffers it until `flush` at the latest. May throw a buffered statement's error. */

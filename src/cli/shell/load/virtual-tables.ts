@@ -5,6 +5,7 @@ import {
   foldCase,
   formatLiteral,
   fts5ContentOption,
+  fts5Option,
   type InsertValues,
   insertValues,
   isAt,
@@ -15,6 +16,8 @@ import {
   unquoted,
   wordsOf,
 } from '../../../common/sql/index.ts';
+import { literalRows } from './exact-values.ts';
+import { fts5Command, indexedRows, refillExternalIndex } from './external-index.ts';
 
 /** Matches the INSERT into sqlite_schema with which a dump creates a virtual table. */
 const SCHEMA_ROW =
@@ -22,14 +25,18 @@ const SCHEMA_ROW =
 const SHADOWS = "SELECT name FROM pragma_table_list WHERE type = 'shadow'";
 /** Matches the two rows (averages and structure) that the `_data` shadow table has even for an empty FTS5 table. */
 const FTS5_OWN_ROWS = /^\((?:1|10),/;
+const MERGED_LENGTH = 4096;
 const LEAF_ROW = /^\(\s*(-?\d+)\s*,\s*(-?\d+)\s*(?:,\s*([\s\S]*))?\)$/;
 const NODE_ROW = /^\(\s*(-?\d+)\s*,\s*x'([0-9a-f]*)'\s*\)$/i;
 
 /** A virtual table whose content appears in a dump as shadow tables, named `NAME_…`. */
 interface ShadowedTable {
   /** Returns the statements to run instead of an INSERT into the shadow table whose name ends with `_suffix`. */
-  insert(suffix: string, insert: InsertValues): readonly string[];
-  finish(): readonly string[];
+  insert(suffix: string, insert: Pick<InsertValues, 'columns' | 'rows'>): readonly string[];
+  /** Returns the statements to run once all rows are loaded. */
+  finish(connection: Executor): readonly string[] | Promise<readonly string[]>;
+  /** Whether the script has inserted values into the virtual table itself, as some tools do, without their rowids. */
+  hasRowsWithoutIds?: boolean;
 }
 
 /**
@@ -43,20 +50,24 @@ export class VirtualTables {
   readonly #shadows = new Set<string>();
   /** Virtual tables whose shadow tables have not appeared in the dump yet. Loading fails if they never appear. */
   readonly #awaitingShadowTables = new Set<string>();
+  /** The ordinary tables that the script has created. After a VACUUM, shadow tables come before their virtual table. */
+  readonly #created = new Set<string>();
   readonly #connection: () => Promise<Executor>;
+  readonly #insertPostponedRows: () => Promise<void>;
 
-  /** `connection` resolves to the shell's connection once all earlier statements have run. */
-  constructor(connection: () => Promise<Executor>) {
+  /** `connection` resolves to the shell's connection once all earlier statements have run, or have been postponed. */
+  constructor(connection: () => Promise<Executor>, insertPostponedRows: () => Promise<void>) {
     this.#connection = connection;
+    this.#insertPostponedRows = insertPostponedRows;
   }
 
   /** Returns what to run instead of a statement; undefined: the statement itself. Throws QuorateError. */
   async translated(sql: string): Promise<readonly string[] | undefined> {
     const { kind, pragma } = classify(sql);
     if (pragma?.name === 'writable_schema' && pragma.value !== undefined) {
-      return isOn(pragma.value) ? [] : this.#finish();
+      return isOn(pragma.value) ? [] : await this.#finish();
     }
-    if (kind === 'commit') return [...this.#finish(), sql];
+    if (kind === 'commit') return [...(await this.#finish()), sql];
     const row = SCHEMA_ROW.exec(sql)?.[1];
     const create = row === undefined ? sql : unquoted(row);
     const words = createsTable(create) ? wordsOf(create) : [];
@@ -67,10 +78,24 @@ export class VirtualTables {
     const written = words[end - 1]?.written ?? nameIn(insert?.table ?? '');
     const name = foldCase(written);
     if (isVirtual) {
-      await this.#create(written, words[end + 1]?.text ?? '', create);
-      if (row !== undefined && this.#tables.has(name)) this.#awaitingShadowTables.add(name);
-      return [];
+      const module = words[end + 1]?.text ?? '';
+      const early = await this.#takeShadowTables(name, shadowSuffixes(module, create));
+      await this.#create(written, module, create);
+      const table = this.#tables.get(name);
+      if (table === undefined) return [];
+      if (row !== undefined && early.size === 0) this.#awaitingShadowTables.add(name);
+      return [...early].flatMap(([suffix, rows]) =>
+        rows.flatMap((each) => table.insert(suffix, { columns: '', rows: [each] })),
+      );
     }
+    if (words.length > 0 && !this.#shadows.has(name)) this.#created.add(name);
+    const filled = this.#tables.get(name);
+    if (
+      filled &&
+      insert &&
+      !wordsOf(insert.columns).some((each) => ['rowid', name].includes(foldCase(each.written)))
+    )
+      filled.hasRowsWithoutIds = true;
     const [, owner = '', suffix = ''] = /^(.*)_(.*)$/s.exec(name) ?? [];
     const table = this.#tables.get(owner);
     if (table === undefined || !this.#shadows.has(name)) return undefined;
@@ -80,15 +105,43 @@ export class VirtualTables {
     return [];
   }
 
-  #finish(): string[] {
-    const statements = [...this.#tables.values()].flatMap((table) => table.finish());
+  async #finish(): Promise<string[]> {
+    const tables = [...this.#tables.values()];
     const bare = [...this.#awaitingShadowTables].join(', ');
-    for (const known of [this.#tables, this.#shadows, this.#awaitingShadowTables]) known.clear();
-    if (bare === '') return statements;
-    throw new QuorateError(
-      'NOT_SUPPORTED',
-      `the dump contains the virtual table ${bare}, but not its rows, which are in shadow tables named ${bare}_…. Dump the whole database, or include those tables`,
-    );
+    for (const known of [this.#tables, this.#shadows, this.#awaitingShadowTables, this.#created])
+      known.clear();
+    if (bare !== '') {
+      throw new QuorateError(
+        'NOT_SUPPORTED',
+        `the dump contains the virtual table ${bare}, but not its rows, which are in shadow tables named ${bare}_…. Dump the whole database, or include those tables`,
+      );
+    }
+    if (tables.length === 0) return [];
+    const connection = await this.#connection();
+    await this.#insertPostponedRows();
+    const statements: (readonly string[])[] = [];
+    for (const table of tables) statements.push(await table.finish(connection));
+    return statements.flat();
+  }
+
+  /** If the script has already created all shadow tables of a virtual table, drops them and returns their rows, by suffix. */
+  async #takeShadowTables(
+    name: string,
+    suffixes: readonly string[],
+  ): Promise<Map<string, string[]>> {
+    const taken = new Map<string, string[]>();
+    if (!suffixes.every((suffix) => this.#created.has(`${name}_${suffix}`))) return taken;
+    const connection = await this.#connection();
+    for (const suffix of suffixes) {
+      const table = `${name}_${suffix}`;
+      const columns = (await columnNames(connection, table)).map(quoteIdentifier);
+      const rows: string[] = [];
+      for await (const row of literalRows(connection, table, columns)) rows.push(row);
+      await connection.execute(`DROP TABLE ${quoteIdentifier(table)}`);
+      this.#created.delete(table);
+      taken.set(suffix, rows);
+    }
+    return taken;
   }
 
   async #create(name: string, module: string, create: string): Promise<void> {
@@ -110,6 +163,16 @@ export class VirtualTables {
   }
 }
 
+/** Returns how the names of a virtual table's shadow tables end. SQLite lists them only once the table exists. */
+function shadowSuffixes(module: string, create: string): string[] {
+  if (module.startsWith('rtree')) return ['node', 'rowid', 'parent'];
+  if (module !== 'fts5') return [];
+  const suffixes = ['data', 'idx', 'config'];
+  if (fts5Content(create) === 'own') suffixes.push('content');
+  if (fts5Option(create, 'columnsize') !== '0') suffixes.push('docsize');
+  return suffixes;
+}
+
 function createsTable(sql: string): boolean {
   const { kind, target } = classify(sql);
   if (kind !== 'create' || target === undefined || target.schema === 'temp') return false;
@@ -127,7 +190,7 @@ function emptied(table: string): string {
 }
 
 /** Returns where an FTS5 table stores its content: in itself, in an external table, or nowhere (contentless). */
-export function fts5Content(create: string): 'own' | 'other' | 'none' {
+function fts5Content(create: string): 'own' | 'other' | 'none' {
   const content = fts5ContentOption(create);
   if (content === undefined) return 'own';
   return content === '' ? 'none' : 'other';
@@ -138,6 +201,8 @@ function fts5Table(name: string, columns: readonly string[], create: string): Sh
   const table = quoteIdentifier(name);
   const content = fts5Content(create);
   let hasOwnRows = false;
+  /** For external content: the statements that would restore the shadow tables as they were. */
+  const dumped: string[] = [];
   /** Maps a column of the `_content` shadow table (id, c0, c1, …) to the column of the FTS5 table itself. */
   const columnOf = (written: string): string => {
     const own = foldCase(nameIn(written.trim()));
@@ -157,6 +222,12 @@ function fts5Table(name: string, columns: readonly string[], create: string): Sh
         hasOwnRows = true;
         return [emptied(table), insert];
       }
+      if (content === 'other')
+        addRows(
+          dumped,
+          `REPLACE INTO ${quoteIdentifier(`${name}_${suffix}`)}${written} VALUES`,
+          rows,
+        );
       if (suffix === 'config') {
         const settings = `SELECT * FROM (VALUES${rows.join(',')}) WHERE column1 <> 'version'`;
         return [`INSERT INTO ${table}(${table}, rank) ${settings}`];
@@ -169,8 +240,29 @@ function fts5Table(name: string, columns: readonly string[], create: string): Sh
       }
       return [];
     },
-    finish: () => (content === 'other' ? [`INSERT INTO ${table}(${table}) VALUES('rebuild')`] : []),
+    async finish(connection) {
+      const source = fts5ContentOption(create);
+      if (!source) return [];
+      const key = fts5Option(create, 'content_rowid') ?? 'rowid';
+      if (dumped.length > 0)
+        return await refillExternalIndex(
+          connection,
+          { name, create, columns, content: source, key },
+          dumped,
+        );
+      // A script that has filled the index itself may have left out rows on purpose.
+      const isFilled =
+        !this.hasRowsWithoutIds && Boolean(await indexedRows(connection, name, create));
+      return isFilled ? [] : [fts5Command(name, 'rebuild')];
+    },
   };
+}
+
+/** Adds rows to the last of the statements if they fit, since a statement for each row takes several times as long. */
+function addRows(statements: string[], head: string, rows: readonly string[]): void {
+  const last = statements.at(-1) ?? '';
+  const fits = last.length < MERGED_LENGTH && last.startsWith(head);
+  statements.push(`${fits ? `${statements.pop()},` : head}${rows.join(',')}`);
 }
 
 /** Recovers an R*Tree's rows from its shadow tables: NAME_node has ids and coordinates, NAME_rowid names the leaves. */

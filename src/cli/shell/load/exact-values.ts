@@ -1,6 +1,7 @@
 import { isUtf8 } from 'node:buffer';
+import type { Executor } from '../../../client/index.ts';
 import { isBytes, type Value } from '../../../common/base/index.ts';
-import { formatBlob, sqlValue } from '../../../common/sql/index.ts';
+import { formatBlob, quoteIdentifier, sqlValue } from '../../../common/sql/index.ts';
 
 /*
  * SQLite stores any bytes as a string, and old files often contain Latin-1. The client decodes strings as UTF-8, which
@@ -9,14 +10,27 @@ import { formatBlob, sqlValue } from '../../../common/sql/index.ts';
 
 const TEXT_MARK = 't';
 
+/** Yields each row of a table as SQL, in parentheses. `columns` are quoted. */
+export async function* literalRows(
+  connection: Executor,
+  table: string,
+  columns: readonly string[],
+  signal?: AbortSignal,
+): AsyncGenerator<string> {
+  const select = `SELECT ${columns.map(exactColumn).join(',')} FROM ${quoteIdentifier(table)}`;
+  for await (const row of connection.stream(select, [], { integers: 'bigint', signal })) {
+    yield `(${Array.from(row, exactLiteral).join(',')})`;
+  }
+}
+
 /** Returns the expression that selects a column for `exactLiteral`. */
-export function exactColumn(column: string): string {
+function exactColumn(column: string): string {
   const marked = (mark: string): string => `CAST('${mark}' || ${column} AS BLOB)`;
   return `CASE typeof(${column}) WHEN 'text' THEN ${marked(TEXT_MARK)} WHEN 'blob' THEN ${marked('b')} ELSE ${column} END`;
 }
 
 /** Returns SQL for a value that `exactColumn` has selected, with the same type and the same bytes. */
-export function exactLiteral(value: Value): string {
+function exactLiteral(value: Value): string {
   if (!isBytes(value)) return sqlValue(value);
   const bytes = Buffer.from(value.buffer, value.byteOffset + 1, value.byteLength - 1);
   if (value[0] !== TEXT_MARK.charCodeAt(0)) return formatBlob(bytes);
