@@ -382,13 +382,23 @@ function asApplied(entry: ManifestEntry, recorded: Recorded | undefined): Manife
   return recorded.kind === 'contract' ? { ...applied, after: [] } : applied;
 }
 
-function isSameText(step: Step, { checksum, bare }: RecordedMigration): boolean {
+/** Whether a database has the statements that an earlier version of Quorate has misread from the migration's file. */
+export function isMisread({ origin }: Step, row: RecordedMigration): boolean {
+  return origin?.misreadSql !== undefined && isSameSql(origin.misreadSql, row);
+}
+
+function isSameSql(sql: string, { checksum, bare }: RecordedMigration): boolean {
+  return (
+    bare === bareSqlChecksum(sql) ||
+    matchesWithOtherEnding(sql, (text) => sqlChecksum(text) === checksum)
+  );
+}
+
+function isSameText(step: Step, row: RecordedMigration): boolean {
+  const { checksum, bare } = row;
   switch (step.step) {
     case 'sql':
-      return (
-        bare === bareSqlChecksum(step.sql) ||
-        matchesWithOtherEnding(step.sql, (text) => sqlChecksum(text) === checksum)
-      );
+      return isSameSql(step.sql, row) || isMisread(step, row);
     case 'batch':
       return (
         bare === bareBackfillChecksum({ ...step, step: step.run }) ||

@@ -3,14 +3,17 @@ import { ignoreFailure } from '../common/base/index.ts';
 import { MIGRATION_KINDS, TABLES_EXIST } from '../common/migration-rules/index.ts';
 import type { Migrations, RecordedMigration } from './define.ts';
 
-const HISTORY = `select seq, name, kind, version, checksum, chain,
+const HISTORY = `select seq, name, kind, version, checksum, chain, run_id as run,
   json_extract(x, '$.bare."' || checksum || '"') as bare
   from __quorate_schema_history where ns = ?1 and seq > ?2 order by seq`;
 const TOKEN = 'select hex(token) as token from __quorate_schema_fence';
 const TOKEN_MS = 1_000;
 
 /** An applied migration. `chain` is the combined hash of all migrations up to it. */
-export type HistoryRow = RecordedMigration & { readonly chain: string };
+export type HistoryRow = RecordedMigration & {
+  readonly chain: string;
+  readonly isBaseline?: boolean;
+};
 
 /** Reads a database's history of applied migrations incrementally. */
 export class RecordedHistory {
@@ -58,13 +61,14 @@ export async function historyOf(
 ): Promise<readonly (HistoryRow & { readonly seq: number })[]> {
   if (after === 0 && (await database.first(TABLES_EXIST, [], call)) === undefined) return [];
   const rows = await database.query(HISTORY, [namespace, after], call);
-  return rows.map(({ seq, name, kind, version, checksum, chain, bare }) => ({
+  return rows.map(({ seq, name, kind, version, checksum, chain, run, bare }) => ({
     seq: Number(seq),
     name: String(name),
     kind: MIGRATION_KINDS.find((each) => each === kind) ?? 'breaking',
     version: Number(version),
     checksum: String(checksum),
     chain: String(chain),
+    isBaseline: run === 'baseline',
     bare: bare === null ? undefined : String(bare),
   }));
 }

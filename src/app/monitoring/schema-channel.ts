@@ -2,6 +2,7 @@ import { channel } from 'node:diagnostics_channel';
 import type { SchemaEvent } from '../../client/index.ts';
 import { isError, type QuorateError } from '../../common/base/index.ts';
 import { SystemRandom, systemClock } from '../../common/platform/index.ts';
+import { watchRejections } from './unhandled-rejections.ts';
 
 const SCHEMA = channel('quorate:schema');
 
@@ -21,4 +22,5 @@ export const SCHEMA_PLATFORM = {
   random: new SystemRandom(),
   sink: publishSchemaEvent,
   warn: warnOfMistake,
+  watchRejections,
 };

@@ -34,6 +34,8 @@ export class CallQueue {
   #released = false;
   /** Why the pending commit must fail with TX_UNFINISHED: describes a call that was not awaited; '' = no reason. */
   #failureReason = '';
+  /** Number of calls that have ended. Only this class changes it. */
+  ended = 0;
   #settled: (() => void) | undefined;
 
   constructor(outer?: CallQueue) {
@@ -168,6 +170,7 @@ export class CallQueue {
   }
 
   #leave(queued: QueuedCall): void {
+    this.ended++;
     if (!this.#running.delete(queued)) {
       const at = this.#waiting.indexOf(queued);
       if (at >= 0) this.#waiting.splice(at, 1);

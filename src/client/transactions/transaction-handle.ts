@@ -1,4 +1,4 @@
-import { QuorateError, shareClass } from '../../common/base/index.ts';
+import { pause, QuorateError, shareClass } from '../../common/base/index.ts';
 import type { Call } from '../call.ts';
 import {
   atStatement,
@@ -38,6 +38,8 @@ const NEVER = new AbortController().signal;
 export interface OpenMigration extends Transaction {
   /** Answer to the schema request that began the migration, as JSON. */
   readonly begun: string;
+  /** Resolves once all statements have ended, and a turn of the event loop has brought no more. */
+  untilIdle(): Promise<void>;
   /** Sends the schema request that completes the migration. This ends the transaction, even if the request fails. */
   schemaRequest(json: string, options?: CallOptions): Promise<string>;
 }
@@ -164,6 +166,19 @@ export class TransactionHandle extends ExecutorBase implements Transaction {
     const callback = (): Promise<T> => Attempt.leave(run);
     if (mode === 'read') return callback();
     return owner.context.deadlocks.runCallback(this.#server, limit.clock, callback);
+  }
+
+  /** See `OpenMigration`. */
+  async untilIdle(): Promise<void> {
+    const { calls, settings } = this.#server;
+    const { clock } = settings.limit;
+    while (this.#server.isOpen) {
+      const { ended } = calls;
+      // A whole turn runs both timers and immediates, and a driver may use either between two statements.
+      await pause(clock, 1);
+      await pause(clock, 0);
+      if (calls.idle && calls.ended === ended) return;
+    }
   }
 
   noteNoEffect(): void {

@@ -1,6 +1,7 @@
 export * from './checksum.ts';
 export * from './column-change.ts';
 export * from './declaration.ts';
+export * from './drift.ts';
 export * from './dry-run-messages.ts';
 export * from './dry-run-report.ts';
 export * from './file-options.ts';

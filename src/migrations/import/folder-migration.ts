@@ -3,12 +3,12 @@ import type { Contents } from './contents.ts';
 import { withoutBreakpoints } from './drizzle.ts';
 import { refuseSettings } from './flyway.ts';
 import { gooseUp } from './goose.ts';
-import { fileOptions, withoutJudgedKind } from './header.ts';
+import { fileOptions, ignoredOptions, withoutJudgedKind } from './header.ts';
 import { refuseUnsupportedChangesets } from './liquibase.ts';
 import type { MigrationFile } from './order.ts';
 import { readText } from './text.ts';
 import type { FolderFormat, FolderMigration, FolderText } from './types.ts';
-import { withoutDownSection } from './up-and-down.ts';
+import { type UpSection, withoutDownSection } from './up-and-down.ts';
 
 /** Reads a migration, with the options in its name and header. Throws MIGRATION_FOLDER. */
 export async function readMigration(
@@ -20,13 +20,26 @@ export async function readMigration(
   if (format === 'flyway') await refuseSettings(files, read);
   refuseUnsupportedChangesets(read);
   const options = fileOptions(read.source, read.text, kindInName);
-  const sql = withoutJudgedKind(upSection(read, format));
+  const up = upSection(read, format);
+  const sql = withoutJudgedKind(up.sql);
+  const misreadSql = up.misreadSql && withoutJudgedKind(up.misreadSql);
+  const notices = ignoredOptions(read.text, sql);
   const hasJudgedKind = withoutJudgedKind(read.text) !== read.text;
   const isUnwritten = hasJudgedKind && statementStart(sql) === sql.length;
-  return { ...read, name, options, sql, isUnwritten, version: number?.join('.'), when };
+  return {
+    ...read,
+    name,
+    options,
+    sql,
+    misreadSql,
+    notices,
+    isUnwritten,
+    version: number?.join('.'),
+    when,
+  };
 }
 
-function upSection({ source, text }: FolderText, format: FolderFormat): string {
-  if (format === 'drizzle' || format === 'drizzle-v1') return withoutBreakpoints(text);
-  return format === 'goose' ? gooseUp(source, text) : withoutDownSection(source, text);
+function upSection({ source, text }: FolderText, format: FolderFormat): UpSection {
+  if (format === 'drizzle' || format === 'drizzle-v1') return { sql: withoutBreakpoints(text) };
+  return format === 'goose' ? { sql: gooseUp(source, text) } : withoutDownSection(source, text);
 }

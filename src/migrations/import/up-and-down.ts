@@ -1,4 +1,4 @@
-import { splitStatements, tokens } from '../../common/sql/index.ts';
+import { bareText, splitStatements, tokens } from '../../common/sql/index.ts';
 import { isLiquibase } from './liquibase.ts';
 import { folderError } from './text.ts';
 
@@ -19,22 +19,58 @@ const PROSE = /^--[^\p{L}]*down\b/iu;
 /** The only marker of the tool tern. It separates the up part from the down part. */
 const TERN = /^--[\s-]*create above \/ drop below/i;
 const ATLAS_ARCHIVE = /^\s*--\s*atlas:txtar/i;
+const ARCHIVED_FILE = /^--\s*(?:migration|down)\.sql\s*--$/;
 
 /** A comment that begins the up or down part of a file, or may do so. */
 interface Mark {
   readonly way: 'up' | 'down' | 'prose';
   /** Whether the comment surely starts a section, as `-- +goose Down` does. A bare `-- undo` might name a table. */
   readonly certain: boolean;
+  /** 'tool': a marker such as `-- migrate:down`. 'plain': one such as `-- Down Migration`. 'loose': it may be a remark. */
+  readonly form: 'tool' | 'plain' | 'loose';
   readonly start: number;
   readonly text: string;
+}
+
+/** The up part of a file. */
+export interface UpSection {
+  readonly sql: string;
+  /** What version 0.5.0 and earlier ones ran instead, if they took a remark for a marker. */
+  readonly misreadSql?: string | undefined;
 }
 
 /**
  * Removes the down part of a file that has an up and a down part, as dbmate, sql-migrate, node-pg-migrate, MyBatis and
  * others write them. A file without down statements is unchanged. Throws MIGRATION_FOLDER if the parts are ambiguous.
  */
-export function withoutDownSection(source: string, text: string): string {
+export function withoutDownSection(source: string, text: string): UpSection {
   const all = isLiquibase(text) ? [] : marksOf(text);
+  const marks = withoutRemarks(all);
+  refuseAmbiguity(source, text, marks);
+  const [sql, former] = [upPart(text, marks), upPart(text, all)];
+  // If the two differ only in comments, the checksum stays the one that earlier versions compute.
+  return sql === former || bareText(sql) === bareText(former)
+    ? { sql: former }
+    : { sql, misreadSql: former };
+}
+
+/**
+ * Beside a tool's markers, other comments mean nothing. A plain `-- Down` still counts in a file that lacks the tool's
+ * marker for that section, since running its statements would undo the migration.
+ */
+function withoutRemarks(all: readonly Mark[]): readonly Mark[] {
+  const has = (form: Mark['form'], way: Mark['way']): boolean =>
+    all.some((each) => each.form === form && each.way === way);
+  const isMarked =
+    has('tool', 'up') || has('tool', 'down') || (has('plain', 'up') && has('plain', 'down'));
+  if (!isMarked) return all;
+  return all.filter(
+    ({ form, way }) =>
+      form === 'tool' || (form === 'plain' && !has('tool', way) && !has('tool', 'down')),
+  );
+}
+
+function refuseAmbiguity(source: string, text: string, all: readonly Mark[]): void {
   const paired = all.some(({ way }) => way === 'up');
   const backs = all.filter(({ way }) => way === 'down');
   const prose = paired && backs.length === 0 ? all.find(({ way }) => way === 'prose') : undefined;
@@ -46,6 +82,9 @@ export function withoutDownSection(source: string, text: string): string {
       "mark the two sections with '-- Up' and '-- Down', or reword the comment if the statements below it should run";
     throw folderError(source, why);
   }
+}
+
+function upPart(text: string, all: readonly Mark[]): string {
   const marks = all.filter(({ way }) => way !== 'prose');
   const parts = marks.map(({ way, start }, at) => ({
     way,
@@ -74,7 +113,13 @@ function marksOf(text: string): Mark[] {
     const comment = text.slice(start, end).trim();
     const way = wayOf(comment);
     if (way === undefined) continue;
-    marks.push({ way, certain: archive || isOfTool(comment), start: lineStart, text: comment });
+    marks.push({
+      way,
+      form: formOf(comment),
+      certain: archive || isOfTool(comment),
+      start: lineStart,
+      text: comment,
+    });
   }
   return marks;
 }
@@ -84,16 +129,24 @@ function wayOf(comment: string): Mark['way'] | undefined {
   if (/^--\s*migration\.sql\s*--$/.test(comment)) return 'up';
   const explained = EXPLAINED.exec(comment)?.[1]?.toLowerCase();
   if (explained !== undefined) return explained === 'up' ? 'up' : 'down';
-  const words = wordsOf(comment);
-  const ways = words.filter((word) => UP.has(word) || DOWN.has(word));
-  const [way = ''] = ways;
-  if (
-    ways.length === 1 &&
-    words.every((word) => word === way || TOOLS.has(word) || FILLER_WORDS.has(word))
-  ) {
-    return UP.has(way) ? 'up' : 'down';
-  }
+  const word = onlyDirection(comment);
+  if (word !== undefined) return UP.has(word) ? 'up' : 'down';
   return PROSE.test(comment) ? 'prose' : undefined;
+}
+
+function formOf(comment: string): Mark['form'] {
+  if (TERN.test(comment) || ARCHIVED_FILE.test(comment)) return 'tool';
+  const word = onlyDirection(comment);
+  if (word !== undefined && isOfTool(comment)) return 'tool';
+  return (word === 'up' || word === 'down') && !comment.includes('(') ? 'plain' : 'loose';
+}
+
+/** Returns a comment's word for up or down, if it has no other words than fillers and the name of a tool. */
+function onlyDirection(comment: string): string | undefined {
+  const [word = '', ...more] = wordsOf(comment).filter(
+    (each) => !TOOLS.has(each) && !FILLER_WORDS.has(each),
+  );
+  return more.length === 0 && (UP.has(word) || DOWN.has(word)) ? word : undefined;
 }
 
 function isOfTool(comment: string): boolean {

@@ -14,6 +14,7 @@ import { isNeeded, missingEntries } from './goal.ts';
 import { judgeOrder } from './merged-order.ts';
 import { type Precheck, runPrechecks } from './prechecks.ts';
 import { readTables, type TablesAndPresence } from './status.ts';
+import { typeormRefusal } from './unlike-typeorm.ts';
 
 /** Default timeout of a dry run. It is long because a dry run counts rows and runs all pending migrations. */
 const TIMEOUT_MS = 600_000;
@@ -121,7 +122,10 @@ async function plansOf(
   for (const declared of migrations) {
     const each = declared.asRecorded(await historyOf(database, declared.namespace, 0, call));
     const { refusal: misordered, migration } = await judgeOrder(database, declared, each, call);
-    const answer = misordered ?? (await simulateRegistration(client, each, call));
+    const answer =
+      misordered ??
+      (await typeormRefusal(database, each, call)) ??
+      (await simulateRegistration(client, each, call));
     if (answer instanceof QuorateError) {
       plans.push(refusal(each, answer, migration));
       continue;

@@ -1,5 +1,5 @@
 import { chainOf, EMPTY_CHAIN } from '../../common/migration-rules/index.ts';
-import type { Migrations } from '../define.ts';
+import { isMisread, type Migrations } from '../define.ts';
 import type { HistoryRow } from '../recorded.ts';
 
 /**
@@ -51,7 +51,8 @@ export function differences(
 ): readonly Difference[] {
   const list = migrations.asRecorded(rows);
   const { program } = list;
-  return rows.flatMap(({ version, name, checksum }) => {
+  return rows.flatMap((row) => {
+    const { version, name, checksum } = row;
     const own = version > 0 ? program.at(version) : program.entry(name);
     if (own !== undefined && own.name !== name) {
       return {
@@ -66,8 +67,17 @@ export function differences(
     }
     // The migration that replaces squashed old ones (`snapshot`) is not in the list, so read its checksum directly.
     const declared = own?.checksum ?? (place === version ? program.snapshot?.checksum : checksum);
+    const step = list.step(name);
+    const file = step?.origin?.source ?? name;
+    // A baseline records what the file's own tool has applied.
+    if (step !== undefined && !row.isBaseline && isMisread(step, row)) {
+      const text =
+        `${file} was applied by an earlier version of Quorate, which took a comment for the start of an up or down section, ` +
+        'and so ran other statements than a new database gets. Correct this database, and then rerecord the migration ' +
+        '(docs/migrations/troubleshoot-migrations.md#a-comment-was-taken-for-a-section)';
+      return { text, command: ['rerecord', name] };
+    }
     if (declared === undefined || declared === checksum) return [];
-    const file = list.step(name)?.origin?.source ?? name;
     const text = `${file} was edited after it was applied: restore it, and put the change into a new migration`;
     return { text, command: ['rerecord', name] };
   });

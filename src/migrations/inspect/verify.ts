@@ -8,7 +8,13 @@ import type {
   Transaction,
 } from '../../client/index.ts';
 import { firstFew, type Member, QuorateError } from '../../common/base/index.ts';
-import { DRIFTED, type SchemaTables, TABLES_EXIST } from '../../common/migration-rules/index.ts';
+import {
+  DRIFT_EVIDENCE,
+  DRIFTED,
+  driftText,
+  type SchemaTables,
+  TABLES_EXIST,
+} from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { type HistoryRow, historyOf } from '../recorded.ts';
 import { knownEntries } from './goal.ts';
@@ -90,7 +96,7 @@ async function inTables(tx: Transaction<PlainRow>, wanted: Wanted): Promise<Find
     const commands = different.flatMap(({ command }) => (command === undefined ? [] : [command]));
     findings.push(finding('migrations', ns, texts, declaredText(declared, own), commands));
   }
-  findings.push(...missing(applied, wanted), drift(tables));
+  findings.push(...missing(applied, wanted), await drift(tx, tables));
   // Report which nodes have finished each task declared with `nodeTask`. Unfinished tasks are not recorded.
   for (const ns of tables.namespaces) {
     for (const [name, nodes] of tables.of(ns).tasks) {
@@ -138,8 +144,9 @@ function finding(
   return { check, ok, subject, text: ok ? fine : firstFew(problems, SHOWN), commands };
 }
 
-function drift({ isDrifted }: SchemaTables): Finding {
-  const problems = isDrifted ? [DRIFTED] : [];
+async function drift(tx: Transaction<PlainRow>, { isDrifted }: SchemaTables): Promise<Finding> {
+  const rows = isDrifted ? await tx.query(DRIFT_EVIDENCE) : [];
+  const problems = rows.map(({ evidence }) => `${DRIFTED}. ${driftText(String(evidence))}`);
   const commands = isDrifted ? [['accept-drift']] : [];
   return finding(
     'drift',

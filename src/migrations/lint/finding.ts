@@ -5,9 +5,9 @@ export type LintCode =
   | `S${1 | 2 | 3 | 4 | 5}`
   | `N${1 | 2}`
   /** T1 (BEGIN or COMMIT in a migration) is no longer reported, because the leader removes these statements. */
-  | `T${1 | 2 | 3 | 4}`
+  | `T${1 | 2 | 3 | 4 | 5}`
   | `V${1 | 2 | 3}`
-  | `O${1 | 2 | 3 | 4 | 5 | 6}`;
+  | `O${1 | 2 | 3 | 4 | 5 | 6 | 7}`;
 
 /** One certain or possible problem. */
 export interface LintFinding {

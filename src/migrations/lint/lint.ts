@@ -30,6 +30,8 @@ export function lintTried(
     if (step === undefined) continue;
     // Users can edit neither generated SQL nor the applied files that `lenientUntil` covers.
     if (!told || step.origin?.isMade || step.origin?.isLenient) continue;
+    for (const { code, text, fix } of step.origin?.notices ?? [])
+      findings.push(finding(code, 'warn', name, text, fix));
     if (step.kind === undefined) withoutStatedKind.push(step);
     if (step.step === 'sql' && isBlankText(step.sql)) findings.push(empty(name));
     findings.push(...new Review(step, tables.get(name)).findings());

@@ -1,4 +1,4 @@
-import { statementErrorOf } from '../../client/index.ts';
+import { type CallOptions, type Database, statementErrorOf } from '../../client/index.ts';
 import {
   ignoreFailure,
   messageOf,
@@ -16,15 +16,18 @@ import {
   upgradeFirst,
 } from '../../common/migration-rules/index.ts';
 import { checksumOf } from '../define.ts';
+import { typeormRefusal, unlikeTypeorm } from '../inspect/unlike-typeorm.ts';
 import { asOperator } from '../operate.ts';
 import { changeLineOf, claimOf, optionsOf, REASON_MAX, workOf } from '../schema-client.ts';
 import type { CodeStep, Step } from '../steps.ts';
 import type { DryRuns } from './dry-runs.ts';
-import type { Instance } from './reconciliation.ts';
+import type { Instance, SchemaPlatform } from './reconciliation.ts';
 import type { DueMigration } from './release.ts';
 import { sendThroughGate } from './release-gate.ts';
 
-export interface Applier extends Pick<Instance, 'client' | 'clock' | 'participant' | 'onEvent'> {
+export interface Applier
+  extends Pick<Instance, 'client' | 'clock' | 'participant' | 'onEvent'>,
+    Pick<SchemaPlatform, 'watchRejections'> {
   readonly random: Random;
   readonly dryRuns: DryRuns;
   /** Pauses between two batches of a backfill (a batched table update). Ends early when the instance closes. */
@@ -156,15 +159,24 @@ async function send(
 
 /** Runs a query with which the leader has an online migration's copy compared with its table. */
 async function compareOnReader(
-  { client, signal }: Applier,
+  applier: Applier,
   { id, sql }: ComparisonQuery,
 ): Promise<ComparisonResult> {
+  const [{ rowids }] = await observe(applier, (database, call) =>
+    database.query<{ rowids: string }>(sql, [], call),
+  );
+  return { id, rowids };
+}
+
+/** Reads in an operator's session, which works while the instance's own are refused. */
+async function observe<T>(
+  { client, signal }: Applier,
+  read: (database: Database, call: CallOptions) => Promise<T>,
+): Promise<T> {
   const observer = client.access.observer();
   asOperator(observer);
   try {
-    const call = { consistency: 'linearizable', signal } as const;
-    const [{ rowids }] = await observer.query<{ rowids: string }>(sql, [], call);
-    return { id, rowids };
+    return await read(observer, { consistency: 'linearizable', signal });
   } finally {
     await observer.close();
   }
@@ -182,6 +194,13 @@ function fromOlderLeader(op: string, name: string, error: unknown): unknown {
 
 /** Runs a migration that is written as a function, and again if the leader has mistaken a DROP for a plain rebuild's. */
 async function runCode(applier: Applier, step: CodeStep, due: DueMigration): Promise<ApplyResult> {
+  // This is asked before the release's first migration, which may lock out the older release.
+  if (unlikeTypeorm(due.migrations).length > 0) {
+    const refusal = await observe(applier, (database, call) =>
+      typeormRefusal(database, due.migrations, call),
+    );
+    if (refusal !== undefined) throw refusal;
+  }
   for (;;) {
     const result = await runCodeOnce(applier, step, due);
     if (result.outcome !== 'rerun') return result;
@@ -208,8 +227,13 @@ async function runCodeOnce(
   onEvent({ kind: 'started', namespace, name });
   const end = async (op: 'end' | 'abandon'): Promise<ApplyResult> =>
     parseApplyResult(await open.schemaRequest(JSON.stringify({ op, run }), callFor(step)));
+  // Knex's own migrator applies the statements of `rows.forEach(async …)`, which come after the function has returned.
+  const runToEnd = async (): Promise<void> => {
+    await step.run(open);
+    await open.untilIdle();
+  };
   try {
-    await withinLimit(applier, step, step.run(open));
+    await withinLimit(applier, step, applier.watchRejections?.(runToEnd) ?? runToEnd());
     return await end('end');
   } catch (error) {
     const failure = codeFailure(name, error);

@@ -153,7 +153,7 @@ function hasReached(list: Migrations, marks: DatabaseProgress, goal: TemplateGoa
 /** Takes part in the database's migrations for one round of the coordinator. Hooks and policies are the template's. */
 async function migrate(
   template: Instance,
-  { clock, pauses, random }: SchemaPlatform,
+  { clock, pauses, random, watchRejections }: SchemaPlatform,
   observer: Database,
   goal: TemplateGoal,
 ): Promise<FollowResult> {
@@ -170,6 +170,7 @@ async function migrate(
     clock,
     pauses,
     random,
+    watchRejections,
     migrations,
     client,
     dryRuns: new DryRuns({ client, clock }),

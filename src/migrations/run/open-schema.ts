@@ -5,7 +5,13 @@ import {
   type SchemaOptions,
   schemaAccess,
 } from '../../client/index.ts';
-import { isPromise, QuorateError, refuseOtherVersion, silent } from '../../common/base/index.ts';
+import {
+  isPromise,
+  type Logger,
+  QuorateError,
+  refuseOtherVersion,
+  silent,
+} from '../../common/base/index.ts';
 import { declarationOf, type ParticipantClaim } from '../../common/migration-rules/index.ts';
 import { Migrations } from '../define.ts';
 import { asOperator } from '../operate.ts';
@@ -41,6 +47,7 @@ export function openSchema(
   const boot = `${clock.wallMs().toString(36)}-${Math.floor(random.float() * 2 ** 32).toString(36)}`;
   const migrations = [options.migrations].flat().map(defined);
   if (databases !== undefined) refuseTasks(migrations);
+  for (const list of migrations) logIgnoredOptions(list, log);
   const access = schemaAccess(database);
   const client = new SchemaClient(access);
   // Tag all queries with the migration list right away, before the leader has accepted it. Otherwise an instance that
@@ -106,6 +113,19 @@ export function openSchema(
   coordinator.start();
   if (heartbeats) sendHeartbeats(instance, platform);
   return runningSchema(instance, coordinator, hub, meter, template);
+}
+
+/** The lists that have been logged. An application may open thousands of databases with the same one. */
+const logged = new WeakSet<Migrations>();
+
+function logIgnoredOptions(list: Migrations, log: Logger): void {
+  if (logged.has(list)) return;
+  logged.add(list);
+  for (const { name } of list.program.manifest.entries) {
+    for (const { code, text, fix } of list.step(name)?.origin?.notices ?? []) {
+      if (code === 'T5') log('warn', `migration ${name}: ${text}: ${fix}`);
+    }
+  }
 }
 
 /** A task would run for the template alone, and a later contract could then drop data that it has not moved. */

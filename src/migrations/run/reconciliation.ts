@@ -16,6 +16,8 @@ export interface SchemaPlatform {
   readonly warn?: ((error: QuorateError) => void) | undefined;
   /** Is told why the application has to wait for a migration, and why one has failed. */
   readonly log?: Logger | undefined;
+  /** Calls a migration's function, and fails if a promise that it has created is rejected and nobody handles that. */
+  readonly watchRejections?: ((run: () => Promise<void>) => Promise<void>) | undefined;
   /** Called when `Schema.readiness` has changed. */
   readonly onReadiness?: (() => void) | undefined;
 }

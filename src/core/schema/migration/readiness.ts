@@ -1,5 +1,7 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import {
+  DRIFT_EVIDENCE,
+  driftText,
   isApplied,
   isDue,
   type ManifestEntry,
@@ -53,7 +55,13 @@ export function readiness(
   const waits = waitsOf(store.situation(), entry, presence, attemptsMax);
   const wait = waits.find(({ obstacle }) => !ignored.includes(obstacle));
   if (wait === undefined) return 'ready';
-  throw waitError(wait);
+  throw wait.obstacle === 'drift' ? driftError(store, waitText(wait)) : waitError(wait);
+}
+
+/** Returns DRIFT_DETECTED, with the objects that differ. */
+export function driftError({ sql }: SchemaStore, why: string): QuorateError {
+  const [[evidence]] = sql.texts(DRIFT_EVIDENCE);
+  return new QuorateError('DRIFT_DETECTED', `${why}. ${driftText(evidence)}`);
 }
 
 export function waitError(wait: Wait): QuorateError {

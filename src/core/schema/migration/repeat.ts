@@ -13,6 +13,7 @@ import { readCatalog } from './catalog.ts';
 import { watchSafety } from './checks/safety.ts';
 import { keepChangesExact } from './column-change/steps.ts';
 import { ForeignKeyRule } from './foreign-keys/rule.ts';
+import { driftError } from './readiness.ts';
 import { runScript } from './run-script.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 
@@ -47,10 +48,10 @@ export function repeat(
   const wait = waitsOf(situation, entry, presence).find(({ obstacle }) => {
     return obstacle !== 'drift' || !isSameText;
   });
-  if (wait !== undefined) {
-    const code = wait.obstacle === 'drift' ? 'DRIFT_DETECTED' : 'MIGRATION_HELD';
-    throw new QuorateError(code, waitText(wait));
-  }
+  if (wait?.obstacle === 'drift') throw driftError(store, waitText(wait));
+  if (wait !== undefined) throw new QuorateError('MIGRATION_HELD', waitText(wait));
+  // The statements below change the schema, so it is described now.
+  const drift = isDrifted ? driftError(store, DRIFTED) : undefined;
   const script = schemaScript(text);
   const before = readCatalog(sql, script.names);
   const options = { mayLoseRows: [] };
@@ -67,9 +68,10 @@ export function repeat(
       throw new QuorateError('ROWCOUNT_TRIPWIRE', why);
     }
     // The same SQL has succeeded before, so a failure now is caused by schema changes made outside of migrations.
-    const isOfDrift = isDrifted && error instanceof QuorateError && NO_FIT.has(error.code);
+    const isOfDrift =
+      drift !== undefined && error instanceof QuorateError && NO_FIT.has(error.code);
     if (!isOfDrift) throw error;
-    throw new QuorateError('DRIFT_DETECTED', `${DRIFTED} (${error.message})`);
+    throw new QuorateError('DRIFT_DETECTED', `${drift.message} (${error.message})`);
   }
   store.putControl(REPEATABLE, made());
   // Record the new schema as expected, unless it was changed outside of migrations: only an operator may accept that.

@@ -1,0 +1,156 @@
+import { describe, expect, test } from 'vitest';
+import { deploymentsForFile } from '../../test/support/migrations/deployments.ts';
+import {
+  codeMigration,
+  type Migrations,
+  operate,
+  preflight,
+  sqlMigration,
+  verifySchema,
+} from './index.ts';
+import { lintTried } from './lint/lint.ts';
+
+const { newTarget, folder } = deploymentsForFile();
+const findings = (list: Migrations, wanted: string): string[] =>
+  lintTried(list).flatMap(({ code, text }) => (code === wanted ? text : []));
+
+describe('comments beside markers', () => {
+  test.each([
+    ['-- migrate:up', '-- migrate:down'],
+    ['-- +migrate Up notransaction', '-- +migrate Down'],
+    ['-- Up Migration', '-- Down Migration'],
+    ['', '--//@UNDO'],
+    ['', '---- create above / drop below ----'],
+    ['-- migrate:up', '-- Down'],
+  ])('mean nothing between %j and %j', async (up, down) => {
+    const section = `${up}\nselect 1;\n-- Down-payments\nselect 2;\n-- rollback\nselect 3;\n`;
+    const list = await folder({
+      '1_a.sql': `${section}${down}\n-- up() has added it\nselect 4;\n`,
+    });
+    expect(list.step('1_a')).toMatchObject({ sql: section });
+  });
+
+  test('a history with the old reading opens, and verify reports it until either remedy', async () => {
+    const ran = '-- migrate:up\ncreate table kind (name);\n';
+    const list = await folder({
+      '1_a.sql': `${ran}-- Down-payments\ninsert into kind values ('deposit');\n-- migrate:down\ndrop table kind;`,
+    });
+    const { db, deploy } = newTarget();
+    const problems = async (each: Migrations): Promise<string[]> =>
+      (await verifySchema(db, { migrations: [each] })).flatMap(({ ok, text }) => (ok ? [] : text));
+    await deploy([sqlMigration('1_a', ran)]);
+    expect(await deploy(list)).toBe('applied');
+    expect(await problems(list)).toEqual([expect.stringContaining('took a comment for')]);
+    expect(
+      await problems(await folder({ '1_a.sql': `${ran}-- migrate:down\ndrop table kind;` })),
+    ).toEqual([]);
+    const value = `1_a=${list.program.entry('1_a')?.checksum}`;
+    await operate(db, { action: 'rerecord', namespace: 'app', value, by: 'test', reason: '' });
+    expect(await problems(list)).toEqual([]);
+  });
+});
+
+describe("TypeORM's classes", () => {
+  const typeorm = (name: string, sql: string): string =>
+    `exports.${name} = class ${name} { up(tx) { return tx.executeMultiple('${sql}'); } };`;
+  const load = (files: Record<string, string>, lenientUntil?: string): Promise<Migrations> =>
+    folder(files, { handle: (tx) => tx, lenientUntil });
+  const FIRST = {
+    '1.cjs': typeorm(
+      'Plan1700000000100',
+      'create table plan (price); insert into plan values (10)',
+    ),
+  };
+  const SEED = typeorm('Seed1700000000200', 'insert into plan values (5)');
+  const CENTS = typeorm('Cents1700000000300', 'update plan set price = price * 100');
+  const PRICES = 'select price from plan';
+
+  test.each<[string, Record<string, string>, string]>([
+    ['another order', { '3.cjs': CENTS, '5.cjs': SEED }, '1000,5'],
+    ['a second class', { '3.cjs': CENTS + SEED }, '1000'],
+  ])('%s builds a new database, and is refused in an old one', async (_, files, built) => {
+    const list = await load({ ...FIRST, ...files });
+    expect(findings(list, 'O7')).toHaveLength(1);
+    const [fresh, old, late] = [newTarget(), newTarget(), newTarget()];
+    expect(await Promise.all([fresh.deploy(list), fresh.deploy(list)])).toEqual([
+      'applied',
+      'applied',
+    ]);
+    expect(
+      await fresh.deploy(
+        await load({ ...FIRST, ...files, '9.cjs': typeorm('Next1700000000900', 'select 1') }),
+      ),
+    ).toBe('applied');
+    expect(await fresh.list(PRICES)).toBe(built);
+    for (const each of [old, late]) await each.deploy(await load(FIRST));
+    expect(await preflight(old.db, [list])).toMatchObject([{ verdict: 'refused' }]);
+    expect(await old.deploy(list)).toMatch(/^MIGRATION_INVALID: 3 is refused/);
+    expect(await old.deploy(await load({ ...FIRST, '2.cjs': SEED, '3.cjs': CENTS }))).toBe(
+      'applied',
+    );
+    expect(await old.list(PRICES)).toBe('1000,500');
+    expect(await late.deploy(await load({ ...FIRST, ...files }, '3'))).toBe('applied');
+  });
+
+  test('an older class from a merged branch may follow applied ones, as in TypeORM', async () => {
+    const { deploy } = newTarget();
+    await deploy(await load({ ...FIRST, '3.cjs': CENTS }));
+    expect(await deploy(await load({ ...FIRST, '3.cjs': CENTS, '5.cjs': SEED }))).toBe('applied');
+  });
+});
+
+test('statements that a function does not await are committed with it, also after a handled failure', async () => {
+  const { deploy, list } = newTarget();
+  const step = codeMigration('1', {
+    revision: 1,
+    run: async (tx) => {
+      await tx.execute('create table item (id unique)');
+      [1, 2].forEach(async (id) => {
+        await tx.execute('insert into item values (0)').catch(() => undefined);
+        await new Promise((resolve) => setImmediate(resolve));
+        await tx.execute('insert into item values (?)', [id]);
+      });
+    },
+  });
+  expect(await deploy([step])).toBe('applied');
+  expect(await list('select id from item order by id')).toBe('0,1,2');
+});
+
+test('lint and the log name ignored options, and no others', async () => {
+  const list = await folder({
+    '1_a.sql': `-- quorate: mayLoseRows=a, stallMs=5
+    -- quorate: checks.before=select 1 from (select 1 as kind) where kind = 2
+    create table a (x);
+    -- quorate: recreate=a
+    -- quorate: kind=contract`,
+  });
+  const expected = [/stallMs in line 1 is ignored/, /kind in line 5 is ignored/].map((each) =>
+    expect.stringMatching(each),
+  );
+  expect(findings(list, 'T5')).toEqual(expected);
+  const { deploy, logged } = newTarget();
+  expect(await deploy(list)).toBe('applied');
+  expect(logged.filter((line) => line.includes('ignored'))).toEqual(expected);
+});
+
+test.each([
+  ['create table __drizzle_migrations (id)', /What differs: table __drizzle_migrations was added$/],
+  [
+    'alter table a add y; drop index by_x; create view w as select 1',
+    /What differs: table a was changed; index by_x was dropped; view w was added$/,
+  ],
+  ['alter table older add y', /cannot tell exactly.* table older/],
+])('drift is named: %s', async (change, expected) => {
+  const files = {
+    '1_a.sql': 'create table a (x); create index by_x on a (x)',
+    'views.repeatable.sql': 'drop view if exists v; create view v as select x from a',
+  };
+  const { db, deploy } = newTarget();
+  await db.execute('create table older (x)');
+  await deploy(await folder(files));
+  await db.executeMultiple(change);
+  expect((await verifySchema(db)).find(({ check }) => check === 'drift')?.text).toMatch(expected);
+  expect(await deploy(await folder({ ...files, '2_b.sql': 'create table b (x)' }))).toMatch(
+    expected,
+  );
+});
