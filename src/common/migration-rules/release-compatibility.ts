@@ -187,6 +187,9 @@ function relabelled(
   return { code: 'SCHEMA_DIVERGED', message };
 }
 
+export const TO_UNDO_RELEASE =
+  'To return to this build instead, follow docs/migrations/undo-a-release.md';
+
 function tooNew(
   program: Program,
   state: SchemaState,
@@ -195,7 +198,7 @@ function tooNew(
   const because = (what: string, applied: AppliedMigration | undefined): Incompatibility => {
     const release = applied?.release ? `release ${applied.release}` : 'the release that applied it';
     const fact = applied ? `${applied.name} was applied ${origin(applied)}` : `${what} was applied`;
-    const message = `${fact} and is incompatible with this build, which knows migrations only up to version ${program.max}: deploy ${release} or a newer one`;
+    const message = `${fact} and is incompatible with this build, which knows migrations only up to version ${program.max}: deploy ${release} or a newer one. ${TO_UNDO_RELEASE}`;
     return { code: 'SCHEMA_TOO_NEW', message };
   };
   if (state.floor > program.max)

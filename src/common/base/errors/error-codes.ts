@@ -251,7 +251,7 @@ export type KnownErrorCode =
   // An applied migration is incompatible with this release of the application. `SCHEMA_TOO_NEW` is reported at startup,
   // and `SCHEMA_FENCED` while the application is running, for all statements or for
   // [a single one](docs/reference/migration-rules.md#statements-of-older-instances). Deploy the release that the
-  // message names, or a newer one.
+  // message names or a newer one, or [undo that release](docs/migrations/undo-a-release.md).
   | 'SCHEMA_TOO_NEW'
   // @see SCHEMA_TOO_NEW
   | 'SCHEMA_FENCED'

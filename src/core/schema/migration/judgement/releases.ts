@@ -4,6 +4,7 @@ import {
   knowsMigration,
   type ManifestEntry,
   type Program,
+  TO_UNDO_RELEASE,
 } from '../../../../common/migration-rules/index.ts';
 import type { SchemaStore } from '../store.ts';
 import { OlderCode } from './older-code.ts';
@@ -50,6 +51,6 @@ export function refuseUnfitRelease(
   if (blame === undefined) return;
   throw new QuorateError(
     'SCHEMA_TOO_NEW',
-    `${blame.migration} was applied and is incompatible with this build, because ${blame.why}: deploy a release that has this migration`,
+    `${blame.migration} was applied and is incompatible with this build, because ${blame.why}: deploy a release that has this migration. ${TO_UNDO_RELEASE}`,
   );
 }
