@@ -14,7 +14,7 @@ import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { isDeepStrictEqual } from 'node:util';
 import { connect, migrationsFromFolder, startNode } from 'quorate';
-import { generateHistory } from './history.mjs';
+import { generateHistory, SEARCH } from './history.mjs';
 import { contentsOf, withPlain } from './plain.mjs';
 
 const [address, build, firstSeed, runs, ...toolNames] = process.argv.slice(2);
@@ -126,6 +126,21 @@ function withRemedy(tool, migration, { detach, prefersOff }, { message }) {
   return { ...migration, appended: [...detach, ...appended] };
 }
 
+/** Returns the migration with the statements that an error asks for to fill the index again; undefined for other errors. */
+function withReindex(migration, { reindex }, { message }) {
+  const [rebuild] = /INSERT INTO \S+ VALUES\('rebuild'\)/.exec(message) ?? [];
+  if (rebuild === undefined || migration.reindexes) return undefined;
+  const added = message.includes('delete-all') ? reindex : [rebuild];
+  return { ...migration, appended: [...migration.appended, ...added], reindexes: true };
+}
+
+/** Whether the tool's own migrator leaves an index that finds other rows. Only then may Quorate refuse. */
+async function harmsSearch(tool, file, migration) {
+  const search = (path) => withPlain(path, true, (db) => db.prepare(SEARCH).all());
+  const migrated = await expectedOf(tool, file, { ...migration, appended: [] });
+  return !isDeepStrictEqual(await search(file), await search(migrated.file));
+}
+
 function differenceOf(expected, actual) {
   if (isDeepStrictEqual(expected, actual)) return undefined;
   const only = (lines, others) => lines.filter((line) => !others.includes(line));
@@ -134,6 +149,7 @@ function differenceOf(expected, actual) {
 
 async function* runHistory(tool, name, db, steps) {
   const contents = () => contentsOf((sql) => db.query(sql));
+  const search = async () => (await db.query(SEARCH)).map((row) => JSON.stringify(row));
   const applied = [];
   let file = newPath();
   writeFileSync(file, '');
@@ -147,16 +163,20 @@ async function* runHistory(tool, name, db, steps) {
       refusals: [],
     };
     const before = await contents();
+    const found = number === 0 ? [] : await search();
     let migration = { number, generated, appended: edit?.statements ?? [], mayLoseRows: [] };
     for (;;) {
       const error = await deploy(tool, name, [...applied, migration]);
       if (error === undefined) break;
       report.refusals.push(error.code);
-      const corrected = edit && withRemedy(tool, migration, edit, error);
+      const corrected =
+        withReindex(migration, step, error) ?? (edit && withRemedy(tool, migration, edit, error));
       const fault = corrected ? differenceOf(before, await contents()) : error.message;
       if (fault) return yield { ...report, fault, migration };
       migration = corrected;
     }
+    if (migration.reindexes && !(await harmsSearch(tool, file, migration)))
+      return yield { ...report, fault: 'it was refused, but leaves the index intact', migration };
     let expected = await expectedOf(tool, file, migration);
     if (isRestrictedReplace(tool, migration, edit, expected)) {
       const appended = [OFF, ...migration.appended];
@@ -164,13 +184,16 @@ async function* runHistory(tool, name, db, steps) {
     }
     const fault = expected.error
       ? `it is applied, but fails on SQLite: ${expected.error.message}`
-      : differenceOf(expected.contents, await contents());
+      : (differenceOf(expected.contents, await contents()) ?? differenceOf(found, await search()));
     if (fault) return yield { ...report, fault, migration };
-    yield { ...report, basis: expected.basis };
+    yield { ...report, basis: expected.basis, reindexes: migration.reindexes };
     applied.push(migration);
     file = expected.file;
     await withPlain(file, true, (plain) => plain.exec(rows));
     await db.executeMultiple(`begin; ${rows}; commit`);
+    if (!step.vacuums) continue;
+    await withPlain(file, true, (plain) => plain.exec('vacuum'));
+    await db.execute('vacuum');
   }
 }
 

@@ -18,11 +18,11 @@ function snapshotOf(model) {
     if (parent) return integer().references(() => tables[parent].id, { onDelete, onUpdate });
     return (isRequired ? text().notNull() : text()).default('none');
   };
-  for (const { name, columns, isIndexed } of model) {
+  for (const { name, columns, isIndexed, hasTextKey } of model) {
     const others = Object.fromEntries(columns.map((each) => [each.name, columnOf(each)]));
     tables[name] = sqliteTable(
       name,
-      { id: integer().primaryKey(), label: caseless(), ...others },
+      { id: (hasTextKey ? text() : integer()).primaryKey(), label: caseless(), ...others },
       ({ label }) => (isIndexed ? [index(`${name}_label`).on(label)] : []),
     );
   }

@@ -1,7 +1,7 @@
 /*
  * Generates the history of a model. A model is a list of tables { name, columns, isIndexed }. Besides these columns
  * each table has `id` and a case-insensitive `label`. A column is text { name, isRequired }, or a reference
- * { name, parent, onDelete, onUpdate }.
+ * { name, parent, onDelete, onUpdate }. The table `doc` has `hasTextKey`, and a full-text index that refers to its rowids.
  */
 
 const ACTIONS = [
@@ -16,7 +16,7 @@ const ACTIONS = [
 const STEPS = 4;
 const IDS = [1, 2, 3, 4];
 
-/** What no tool generates: triggers, an index with a collation, and a full-text index. */
+/** What no tool generates: triggers, an index with a collation, and full-text indexes. */
 const HAND_WRITTEN = [
   'create table audit (what text)',
   'create trigger audited after delete on t1 begin insert into audit values (old.label); end',
@@ -24,7 +24,14 @@ const HAND_WRITTEN = [
   'create trigger found after insert on t2 begin replace into search (rowid, label) values (new.id, new.label); end',
   'create trigger forgotten after delete on t2 begin delete from search where rowid = old.id; end',
   'create index audit_what on audit (what collate nocase)',
+  "create virtual table search_doc using fts5(label, content = 'doc')",
 ];
+
+/** Returns the rows of `doc` that each word finds. No migration may change that. */
+export const SEARCH = IDS.map(
+  (id) =>
+    `select ${id} as word, id from doc where rowid in (select rowid from search_doc('word${id}'))`,
+).join(' union all ');
 
 /** Seeds and purges, as developers append them to a generated migration. */
 const EDITS = {
@@ -45,12 +52,18 @@ const EDITS = {
 };
 
 /**
- * Returns the steps { before, after, changes, edit, rows }, where `rows` is what the application writes afterwards.
+ * Returns the steps { before, after, changes, edit, rows, reindex, vacuums }, where `rows` is what the application writes
+ * afterwards, and `reindex` fills the index of `doc` anew.
  * `kinds` are the changes that the tool can make.
  */
 export function generateHistory({ below, pick }, kinds) {
   let model = [];
   let count = 0;
+  const parents = () => model.filter(({ hasTextKey }) => !hasTextKey);
+  const reindex = [
+    "insert into search_doc (search_doc) values ('delete-all')",
+    `insert into search_doc (rowid, label) select rowid, label from doc where id <> ${pick([0, 0, 2, 4])}`,
+  ];
   const text = () => ({ name: `c${count++}`, isRequired: below(2) === 0 });
   const reference = (parent) => ({
     name: `r${count++}`,
@@ -61,9 +74,9 @@ export function generateHistory({ below, pick }, kinds) {
 
   function createTable() {
     const table = { name: `t${model.length}`, columns: [text(), text()], isIndexed: false };
-    if (model.length > 0) table.columns.push(reference(pick(model).name));
+    if (model.length > 0) table.columns.push(reference(pick(parents()).name));
     model.push(table);
-    if (below(3) === 0) table.columns.push(reference(pick(model).name));
+    if (below(3) === 0) table.columns.push(reference(pick(parents()).name));
     return { kind: 'create table', table };
   }
 
@@ -76,7 +89,7 @@ export function generateHistory({ below, pick }, kinds) {
         return createTable();
       case 'add column':
       case 'add reference':
-        table.columns.push(kind === 'add column' ? text() : reference(pick(model).name));
+        table.columns.push(kind === 'add column' ? text() : reference(pick(parents()).name));
         return { kind: 'add column', table, column: table.columns.at(-1) };
       case 'drop column':
         table.columns = table.columns.filter((each) => each !== plain);
@@ -93,6 +106,7 @@ export function generateHistory({ below, pick }, kinds) {
         table.isIndexed = true;
         return { kind, table };
       case 'rename table': {
+        if (table.hasTextKey) return undefined;
         const from = table.name;
         table.name = `renamed${count++}`;
         for (const column of model.flatMap(({ columns }) => columns)) {
@@ -128,25 +142,28 @@ export function generateHistory({ below, pick }, kinds) {
         return `update ${name} set ${column.name} = ${value}`;
       }),
     );
-    return [...rows, ...values].join(';\n');
+    const docs = [`delete from doc where id = ${pick(IDS)}`, "update doc set label = 'word' || id"];
+    return [...rows, ...values, ...docs, ...reindex].join(';\n');
   }
 
   const created = Array.from({ length: 4 }, createTable);
+  model.push({ name: 'doc', columns: [text(), text()], isIndexed: false, hasTextKey: true });
+  created.push({ kind: 'create table', table: model.at(-1) });
   const first = { kind: 'objects', statements: HAND_WRITTEN, detach: [] };
   const steps = [{ before: [], after: model, changes: created, edit: first, rows: fill() }];
   while (steps.length <= STEPS) {
     const before = model;
     model = structuredClone(before);
     // One change for each table, since generators ask whether a dropped and an added column are a rename.
-    const changes = [...new Set([pick(model), pick(model)])].flatMap(
-      (table) => structuredClone(alter(pick(kinds), table)) ?? [],
-    );
+    const changes = [
+      ...new Set([pick(parents()), pick(parents()), pick([model[4], pick(model)])]),
+    ].flatMap((table) => structuredClone(alter(pick(kinds), table)) ?? []);
     if (changes.length === 0) continue;
     const edit =
       below(2) === 0 ? editOf(pick(Object.keys(EDITS)), pick(model.slice(0, 3))) : undefined;
     steps.push({ before, after: model, changes, edit, rows: fill() });
   }
-  return steps;
+  return steps.map((step) => ({ ...step, reindex, vacuums: below(4) === 0 }));
 }
 
 /** The changes that every tool can make. */

@@ -19,7 +19,8 @@ async function apply(knex, { kind, table, column, from }) {
   switch (kind) {
     case 'create table':
       return knex.schema.createTable(table.name, (builder) => {
-        builder.increments();
+        if (table.hasTextKey) builder.text('id').primary();
+        else builder.increments();
         builder.specificType('label', 'text collate nocase');
         for (const each of table.columns) define(builder, each);
       });

@@ -16,18 +16,19 @@ function addColumn(builder, { name, isRequired, parent, onDelete, onUpdate }) {
   );
 }
 
-function createTable({ schema }, name, columns) {
+function createTable({ schema }, name, { columns, hasTextKey }) {
   const table = schema
     .createTable(name)
-    .addColumn('id', 'integer', (column) => column.primaryKey())
+    .addColumn('id', hasTextKey ? 'text' : 'integer', (column) => column.primaryKey())
     .addColumn('label', sql`text collate nocase`);
   return columns.reduce(addColumn, table).execute();
 }
 
 /** Kysely has no rebuild, so its users write one, with or without the pragmas. */
-async function rebuild(db, { name, columns }, hasPragmas) {
+async function rebuild(db, table, hasPragmas) {
+  const { name } = table;
   if (hasPragmas) await sql`pragma foreign_keys = off`.execute(db);
-  await createTable(db, 'fresh', columns);
+  await createTable(db, 'fresh', table);
   await db.insertInto('fresh').expression(db.selectFrom(name).selectAll()).execute();
   await db.schema.dropTable(name).execute();
   await db.schema.alterTable('fresh').renameTo(name).execute();
@@ -38,7 +39,7 @@ function apply(db, { kind, table, column, from }, hasPragmas) {
   const altered = db.schema.alterTable(from ?? table.name);
   switch (kind) {
     case 'create table':
-      return createTable(db, table.name, table.columns);
+      return createTable(db, table.name, table);
     case 'add column':
       return addColumn(altered, column).execute();
     case 'drop column':

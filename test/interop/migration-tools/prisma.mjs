@@ -23,13 +23,18 @@ function fieldsOf({ name, isRequired, parent, onDelete, onUpdate }) {
 }
 
 function schemaOf(model) {
-  const models = model.map(({ name, columns, isIndexed }) => {
+  const models = model.map(({ name, columns, isIndexed, hasTextKey }) => {
     const lists = model.flatMap((child) =>
       child.columns
         .filter(({ parent }) => parent === name)
         .map((each) => `from_${each.name} ${child.name}[] @relation("${each.name}")`),
     );
-    const fields = ['id Int @id', 'label String?', ...columns.map(fieldsOf), ...lists];
+    const fields = [
+      `id ${hasTextKey ? 'String' : 'Int'} @id`,
+      'label String?',
+      ...columns.map(fieldsOf),
+      ...lists,
+    ];
     return [`model ${name} {`, ...fields, isIndexed ? '@@index([label])' : '', '}'].join('\n');
   });
   const content = ['datasource db {\nprovider = "sqlite"\n}', ...models].join('\n');

@@ -15,7 +15,9 @@ function apply(queryInterface, { kind, table, column, from }) {
   switch (kind) {
     case 'create table':
       return queryInterface.createTable(table.name, {
-        id: { type: DataTypes.INTEGER, primaryKey: true, autoIncrement: true },
+        id: table.hasTextKey
+          ? { type: DataTypes.TEXT, primaryKey: true }
+          : { type: DataTypes.INTEGER, primaryKey: true, autoIncrement: true },
         label: DataTypes.CITEXT,
         ...Object.fromEntries(table.columns.map((each) => [each.name, attributeOf(each)])),
       });

@@ -5,11 +5,13 @@ export const kinds = [...COMMON_KINDS, 'change action'];
 /** Its migrator turns foreign keys off for the whole migration. */
 export const turnsKeysOff = true;
 
-function entityOf({ name, columns, isIndexed }) {
+function entityOf({ name, columns, isIndexed, hasTextKey }) {
   const entity = {
     name,
     columns: {
-      id: { type: 'integer', primary: true, generated: name !== 't0' },
+      id: hasTextKey
+        ? { type: 'text', primary: true }
+        : { type: 'integer', primary: true, generated: name !== 't0' },
       label: { type: 'text', collation: 'NOCASE' },
     },
     relations: {},

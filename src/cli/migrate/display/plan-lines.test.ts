@@ -37,6 +37,17 @@ const APPLIED: Tried = {
 
 const REPORT = { index: 7, namespace: 'app', version: 1, late: undefined, bytesPerMs: 20_000 };
 
+test('a dry run says what foreign keys have done', () => {
+  const key = { table: 'person', columns: ['role'], parent: 'role', event: 'DELETE' } as const;
+  const keyActions = [
+    { ...key, action: 'SET NULL', rows: 2 },
+    { ...key, action: 'CASCADE', rows: 1 },
+  ] as const;
+  const lines = dryRunLines({ ...REPORT, migrations: [{ ...APPLIED, keyActions }] });
+  expect(lines).toContain('    person.role: 2 references cleared by ON DELETE SET NULL');
+  expect(lines).toContain('    person.role: 1 row deleted by ON DELETE CASCADE');
+});
+
 test('findings name migration and statement', () => {
   expect(findingLines([FINDING, { ...FINDING, line: 7 }])).toEqual([
     'warn D1 0002_x, statement 2: table t is dropped',

@@ -73,7 +73,7 @@ export async function refillExternalIndex(
   throw new QuorateError(
     'NOT_SUPPORTED',
     `the full-text index ${name} in the dump does not match the rows of ${content}, so searches would find other rows than in the source. ` +
-      'If the index leaves out some rows, dump the source with .dump --preserve-rowids. ' +
+      'If the table has no INTEGER PRIMARY KEY, dump the source with .dump --preserve-rowids. ' +
       'To keep any index as it is, load the database file with quorate restore. ' +
       `To make all rows searchable, run ${fts5Command(name, 'rebuild')} in the source, and dump it again`,
   );
