@@ -259,6 +259,21 @@ export class Migrations {
   }
 
   /**
+   * Returns this list with the checksums of its own SQL, as a database that lacks these migrations must record them.
+   * @internal
+   */
+  withOwnChecksums(): Migrations {
+    const recorded = new Map(this.#variant.recorded);
+    for (const [name, { kind }] of recorded) {
+      const step = this.#steps.get(name);
+      if (step !== undefined) recorded.set(name, { kind, checksum: checksumOf(step) });
+    }
+    return recorded.size === 0
+      ? this
+      : new Migrations(this.#options, { ...this.#variant, recorded });
+  }
+
+  /**
    * Returns this list with the names and the order that another database has recorded, but with its own checksums.
    * @internal
    */

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { deploymentsForFile } from '../../test/support/migrations/deployments.ts';
+import { connect } from '../app/index.ts';
 import {
   codeMigration,
   type Migrations,
@@ -28,6 +29,30 @@ describe('comments beside markers', () => {
       '1_a.sql': `${section}${down}\n-- up() has added it\nselect 4;\n`,
     });
     expect(list.step('1_a')).toMatchObject({ sql: section });
+  });
+
+  test.each([
+    ['new', 'deposit'],
+    ['old', ''],
+  ])('a template with the old reading migrates a tenant that is %s', async (age, names) => {
+    const ran = '-- migrate:up\ncreate table kind (name);\n';
+    const migrations = await folder({
+      '1_a.sql': `${ran}-- Down-payments\ninsert into kind values ('deposit');`,
+      '2_b.sql': 'create view names as select name from kind',
+    });
+    const [template, tenant] = [newTarget(), newTarget()];
+    await tenant.db.execute('create table own (x)');
+    for (const each of age === 'old' ? [template, tenant] : [template])
+      await each.deploy([sqlMigration('1_a', ran)]);
+    const client = connect({
+      ...template.options,
+      schema: { migrations, databases: `*${tenant.db.name}` },
+    });
+    try {
+      await expect.poll(() => tenant.list('select name from names')).toBe(names);
+    } finally {
+      await client.close();
+    }
   });
 
   test('a history with the old reading opens, and verify reports it until either remedy', async () => {

@@ -23,7 +23,7 @@ export async function readMigration(
   const up = upSection(read, format);
   const sql = withoutJudgedKind(up.sql);
   const misreadSql = up.misreadSql && withoutJudgedKind(up.misreadSql);
-  const notices = ignoredOptions(read.text, sql);
+  const ignored = ignoredOptions(read.text, sql);
   const hasJudgedKind = withoutJudgedKind(read.text) !== read.text;
   const isUnwritten = hasJudgedKind && statementStart(sql) === sql.length;
   return {
@@ -32,7 +32,7 @@ export async function readMigration(
     options,
     sql,
     misreadSql,
-    notices,
+    notices: ignored.length > 0 ? ignored : undefined,
     isUnwritten,
     version: number?.join('.'),
     when,

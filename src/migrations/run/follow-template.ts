@@ -161,7 +161,9 @@ async function migrate(
   const wanted = template.migrations.map((list) => {
     return goal.applies ? appliedNames(list, goal.marks) : new Set<string>();
   });
-  const migrations = template.migrations.map((list, i) => list.applyingOnly(wanted[i]));
+  const migrations = template.migrations.map((list, i) =>
+    list.withOwnChecksums().applyingOnly(wanted[i]),
+  );
   const repeats = goal.applies && migrations.every((list) => repeatsAsTemplate(list, goal));
   const { id, boot, release } = template.participant;
   const client = new SchemaClient(access);

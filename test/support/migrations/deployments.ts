@@ -2,7 +2,7 @@ import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll } from 'vitest';
 import type { MigrationsFromFolderOptions } from '../../../src/app/files/migration-files.ts';
-import { connect, migrationsFromFolder } from '../../../src/app/index.ts';
+import { type ConnectOptions, connect, migrationsFromFolder } from '../../../src/app/index.ts';
 import type { Database } from '../../../src/client/index.ts';
 import type { QuorateError } from '../../../src/common/base/index.ts';
 import { defineMigrations, type Migrations, type Step } from '../../../src/migrations/index.ts';
@@ -12,6 +12,8 @@ import { directoryForFile } from '../temporary-directory.ts';
 /** A database to which releases are deployed, one at a time. */
 export interface Target {
   readonly db: Database;
+  /** The options with which to connect to it. */
+  readonly options: ConnectOptions;
   /** The messages that the releases have logged. */
   readonly logged: readonly string[];
   /** Returns 'applied', or the code and message of the refusal. */
@@ -48,6 +50,7 @@ export function deploymentsForFile(): Deployments {
       databases.push(db);
       return {
         db,
+        options,
         logged,
         list: async (sql) => (await db.query(sql)).map((row) => row[0]).join(),
         async deploy(release) {
