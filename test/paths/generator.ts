@@ -95,6 +95,7 @@ export class Generator {
       'create table audit (what, size)',
       ...this.#maybe(0.4, 'create index item_by_n on item (n, factor)'),
       ...this.#maybe(0.2, 'create index item_by_body on item (body) where n > 100'),
+      'create index single_part on part (-id) where amount = 1 and item = 2',
       ...(this.hasSearch ? ['create virtual table note using fts5 (body)'] : []),
       ...(this.hasPlaces ? ['create virtual table place using rtree (id, x0, x1)'] : []),
     ];
@@ -249,12 +250,41 @@ export class Generator {
         'select abs(iif(id = ?, -9223372036854775807 - 1, n)) from item order by id',
         this.#id(),
       ],
+      () => [
+        `select id, (select json_group_array(json_object('id', id, 'of', amount) order by id) from part where item = item.id)
+          from item order by id limit ? offset ?`,
+        this.pick([2, 2, 5]),
+        this.below(4),
+      ],
+      () => [
+        'select id from item where id in (select value from json_each(?)) order by id',
+        `[${this.#id()}, 3]`,
+      ],
+      () => [
+        'select id from item where body like ? order by id',
+        `${this.pick(['', '%'])}w${this.below(3)}%`,
+      ],
       () => ['select * from missing'],
       () => [this.pick(CHECKS)],
       () => [this.pick(this.dump)],
     ];
-    const [sql, ...args] = this.pick(makers)();
+    const searches: typeof makers = [
+      () => ['select rowid, body from note(?) order by rowid limit ?', `w${this.below(3)}*`, 3],
+      () => [
+        'select id from item where id in (select rowid from note(?)) order by id',
+        `w${this.below(30)}`,
+      ],
+      () => ['select rowid from note(?) order by rank, rowid', `w${this.below(30)} OR w1`],
+    ];
+    const [sql, ...args] = this.pick(this.hasSearch && this.chance(0.3) ? searches : makers)();
     return { sql: this.#names.sql(sql), args };
+  }
+
+  /** One statement with changing values, of which only some let SQLite use a partial index. */
+  repeated(writes: boolean): Call[] {
+    const newest = 'select id from part where amount = ? and item = ? order by -id limit ?';
+    const sql = this.#names.sql(writes ? `insert into audit select 'newest', (${newest})` : newest);
+    return Array.from({ length: 8 }, () => ({ sql, args: [1, this.pick([2, 2, 3, 4]), 1] }));
   }
 
   /** A query for the counters of the connection. Virtual tables add to total_changes() when they see fit. */

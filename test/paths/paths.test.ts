@@ -87,6 +87,8 @@ async function tryWay(way: Way, comparison: Comparison, effort: Effort): Promise
       if (fault.thread === undefined) break;
     }
   }
+  const [target, ...before] = generator.repeated(way.takes !== 'queries');
+  await run(way, comparison, { before, target, after: [] });
 }
 
 /** Tries each way on a schema of its own. */

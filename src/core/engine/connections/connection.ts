@@ -59,6 +59,7 @@ const NO_FUNCTIONS: readonly SqlFunction[] = [];
 const COUNTER_FUNCTIONS = new Set(['last_insert_rowid', 'changes', 'total_changes']);
 /** Position of the authorizer's argument that names the trigger or view which causes an action. */
 const SOURCE = 3;
+const RANK = 'rank';
 const TRANSACTIONS = ['none', 'read', 'write'] as const;
 
 /** What the authorizer needs to know and has found out about the statement that is being compiled. */
@@ -90,8 +91,8 @@ export class Connection extends Execution {
   privileged = false;
   /** True once a temporary object, attached database or setting ties the connection to one client session (M11). */
   hasSessionState = false;
-  /** True once that state is more than settings. */
-  mayHaveTemporaryObjects = false;
+  /** The virtual tables whose column `rank` is refused. FTS5 computes it with bm25(), without asking the authorizer. */
+  unrankedTables: readonly string[] = [];
   closed = false;
   /** Makes a single statement of an open transaction undoable. */
   readonly savepoint: StatementSavepoint = new StatementSavepoint(this);
@@ -291,6 +292,7 @@ export class Connection extends Execution {
     for (const statement of this.#idle.values()) if (statement) this.#finalize(statement);
     this.#idle.clear();
     this.#idleSchema = schema;
+    this.indexConstants = undefined;
   }
 
   /**
@@ -432,6 +434,7 @@ export class Connection extends Execution {
       noteTraits(this.#compiling, action, texts[0], this.library);
       if (!this.names.areStored) noteSequences(this.#compiling, action, texts[0], this.library);
     }
+    if (action === ACTION.READ && this.#isRefusedRank(texts)) return false;
     if (!this.onAccess && texts[SOURCE] === 0 && isAlwaysAllowed(action)) return true;
     const [first, second, schema, source] = texts.map((at) =>
       at === 0 ? undefined : this.library.text(at),
@@ -477,6 +480,12 @@ export class Connection extends Execution {
     this.hasSessionState = true;
     this.mayHaveTemporaryObjects ||= action !== ACTION.PRAGMA;
     return true;
+  }
+
+  #isRefusedRank([table, column]: readonly Pointer[]): boolean {
+    const { unrankedTables, library } = this;
+    if (unrankedTables.length === 0 || library.bytes[column] !== RANK.charCodeAt(0)) return false;
+    return library.text(column) === RANK && unrankedTables.includes(library.text(table));
   }
 
   /** Whether a trigger reads the probe for a column into which the statement inserts. */

@@ -21,6 +21,7 @@ import {
 import { SCRATCH_BYTES, type SqliteLibrary, sqliteError } from '../wasm/sqlite-library.ts';
 import { type DoubleQuotes, writtenNames } from './exact-names.ts';
 import { refreshVirtualTables } from './integrity-check.ts';
+import { KeptParameters } from './kept-parameters.ts';
 import { type PackedRows, PackedRowsLoop, type RowsRun } from './packed-rows.ts';
 import { announceStatistics, mayHaveWritten, newestChange } from './statistics.ts';
 import type { Traits } from './traits.ts';
@@ -98,6 +99,8 @@ export class Statement {
   #changeBefore = 0;
   #at: Pointer;
   #running = false;
+  /** Set once SQLite has compiled the statement again, perhaps for the values of its parameters. */
+  #kept: KeptParameters | undefined;
   /** A string is the name of a zone that this node does not know. */
   #timeZone: TimeZone | string | undefined;
   #endsAfterFirstRow = false;
@@ -231,6 +234,7 @@ export class Statement {
   bind(index: number, value: Value): void {
     if (this.#running) this.reset();
     const at = this.#pointer();
+    if (this.#kept?.reuse(index, value, false)) return;
     let code: number;
     if (value === null) code = this.#exports.sqlite3_bind_null(at, index);
     else if (typeof value === 'string') code = this.#bindText(at, index, value);
@@ -238,13 +242,17 @@ export class Statement {
     else if (typeof value === 'bigint') code = this.#bindBigint(at, index, value);
     else code = this.#bindBlob(at, index, value);
     if (code !== SQLITE.OK) throw this.#execution.errorOf(code);
+    this.#kept?.bound(index, value, false);
   }
 
   /** Binds a float, even for a whole number such as `1.0`, because dqlite's protocol distinguishes them. */
   bindDouble(index: number, value: number): void {
     if (this.#running) this.reset();
-    const code = this.#exports.sqlite3_bind_double(this.#pointer(), index, value);
+    const at = this.#pointer();
+    if (this.#kept?.reuse(index, value, true)) return;
+    const code = this.#exports.sqlite3_bind_double(at, index, value);
     if (code !== SQLITE.OK) throw this.#execution.errorOf(code);
+    this.#kept?.bound(index, value, true);
   }
 
   #bindBigint(at: Pointer, index: number, value: bigint): number {
@@ -298,7 +306,15 @@ export class Statement {
   }
 
   clearBindings(): void {
-    this.#exports.sqlite3_clear_bindings(this.#pointer());
+    if (this.#running) this.reset();
+    if (this.#kept === undefined) this.#exports.sqlite3_clear_bindings(this.#at);
+    else this.#kept.clear();
+  }
+
+  /** Call this after the first step of an execution, in which SQLite may have compiled the statement again. */
+  #noteCompilation(): void {
+    if (this.#kept !== undefined || this.parameterCount === 0 || this.compilation === 0) return;
+    this.#kept = new KeptParameters(this.#execution, this.#at, this.parameterCount);
   }
 
   // ---- execution ----
@@ -307,7 +323,8 @@ export class Statement {
   step(): boolean {
     const at = this.#pointer();
     const { changesLoggedRows } = this;
-    if (!this.#running) {
+    const isFirst = !this.#running;
+    if (isFirst) {
       this.#begin();
       if (this.#checksIntegrity) refreshVirtualTables(this.#execution);
       if (this.#optimizes) this.#changeBefore = newestChange(this.#execution);
@@ -318,6 +335,7 @@ export class Statement {
     }
     const zone = this.#timeZone;
     const code = zone === undefined ? this.#execution.step(at) : this.#stepIn(zone);
+    if (isFirst) this.#noteCompilation();
     if (this.#execution.file.isInterrupted) this.#failAfterInterrupt(code);
     if (code === SQLITE.ROW) {
       if (this.#logged !== undefined) this.#logReturning();
@@ -375,6 +393,10 @@ export class Statement {
   #begin(): void {
     this.#checkVectors();
     this.#execution.begin(this);
+    if (this.#kept !== undefined) {
+      this.#execution.loadIndexConstants();
+      this.#kept.dropLeftOvers();
+    }
     const mayBeWrapped =
       this.changesObjects || this.changesLoggedRows || (this.usesSequences && !this.readonly);
     this.#logged = mayBeWrapped && !this.isExplain ? this.#rowLog.begin(this) : undefined;
@@ -416,14 +438,17 @@ export class Statement {
   /**
    * Executes the statement for many rows of parameters, much faster than `bind` and `step`. It must run inside a
    * transaction, and must not return rows or use functions like changes(). Stops before a row that has a wrong number
-   * of values or exceeds 64 KiB.
+   * of values or exceeds 64 KiB, and if the plan may depend on a partial index (E14).
    */
   runRows(rows: PackedRows): RowsRun {
     if (this.#running) this.reset();
     const at = this.#pointer();
     const { changesLoggedRows } = this;
     this.#begin();
+    // The loop binds and clears the parameters itself.
+    this.#kept = undefined;
     const run = new PackedRowsLoop(this.#execution, this, at).run(rows);
+    this.#noteCompilation();
     try {
       this.#endLogging(run.error);
     } catch (error) {
@@ -458,8 +483,7 @@ export class Statement {
   release(): void {
     this.bindContext(undefined);
     if (this.#at === 0) return;
-    if (this.#running) this.reset();
-    this.#exports.sqlite3_clear_bindings(this.#at);
+    this.clearBindings();
     this.#released(this);
   }
 

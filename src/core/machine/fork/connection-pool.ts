@@ -5,6 +5,7 @@ import {
   type ConnectionOptions,
   Engine,
   type EngineOptions,
+  InternalSql,
   type Naming,
   STORED_NAMES,
 } from '../../engine/index.ts';
@@ -23,6 +24,7 @@ const CACHE_PAGES = 512;
 const CONNECTION_BYTES_MIN = 16 * 1024 * 1024;
 /** Their greatest share of `engineBytes`, so that idle connections alone do not get the instance replaced. */
 const ENGINE_SHARE_MAX = 0.6;
+const VIRTUAL_TABLES = "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
 
 /** Used in place of a leadership period (epoch) for connections that read only committed, never reverted versions. */
 export const PUBLISHED = -1;
@@ -148,7 +150,7 @@ export class ForkConnectionPool {
 
   /** Loads the schema of the version being read with the limits lifted, because a definition may exceed them. */
   loadSchema(pooled: ForkConnection): void {
-    const { engineLimits, run } = this.options;
+    const { engineLimits, run, restrictions } = this.options;
     const { connection, store } = pooled;
     const { schema } = store.head;
     if (pooled.schema === schema || engineLimits === undefined) return;
@@ -158,6 +160,9 @@ export class ForkConnectionPool {
       run.uncounted(() => {
         connection.execute(START_READ);
         connection.vectorChecks.scanSchema();
+        connection.loadIndexConstants();
+        if (restrictions?.allowsFullText)
+          connection.unrankedTables = new InternalSql(connection).texts(VIRTUAL_TABLES).flat();
       });
       pooled.schema = schema;
     } catch (error) {
