@@ -45,7 +45,7 @@ export function mapParameters<T>(
 
 export function adapterResult<R>(result: AdapterResult<Row>): AdapterResult<R> {
   const { columns, rowsAffected } = result;
-  const rows = result.rows.map((row) => plainRow(row, columns) as R);
+  const rows = rowArrays(result.rows, columns).map((row) => plainRow(row, columns) as R);
   return { columns, rows, rowsAffected, ...rowidOf(result) };
 }
 
@@ -78,7 +78,15 @@ export function asNumber(rowid: bigint | undefined): number | bigint | undefined
  * are Buffers.
  */
 export function plainRow(row: Iterable<Value>, columns: readonly string[]): unknown {
-  return Object.fromEntries(Array.from(row, (value, index) => [columns[index], plainValue(value)]));
+  let plain: Record<string, Value> = {};
+  let index = 0;
+  for (const value of row) {
+    const name = columns[index++];
+    // Assigning is much faster, but would call the setter of this name.
+    if (name === '__proto__') plain = { ...plain, [name]: plainValue(value) };
+    else plain[name] = plainValue(value);
+  }
+  return plain;
 }
 
 function plainValue(value: Value): Value {

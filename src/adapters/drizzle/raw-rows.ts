@@ -1,8 +1,11 @@
-import type { ResultSet, Row } from '../libsql/index.ts';
+import type { InArgs, ResultSet, Row } from '../libsql/index.ts';
 import { namedValues } from '../libsql/results.ts';
+import { type Executor, readingArrays } from '../libsql/statements.ts';
 
 /** The internals of Drizzle's libSQL driver that `correctRawRows` wraps. A database or a transaction has a session. */
 export interface QuerySession {
+  readonly client: Executor;
+  readonly tx?: Executor | undefined;
   prepareQuery(...args: unknown[]): QueryOfVersion0 | QueryOfVersion1;
   batch(queries: readonly BatchItem[], ...args: unknown[]): Promise<unknown[]>;
   /** Only version 0.45 calls these. */
@@ -15,6 +18,11 @@ interface BatchItem {
 }
 
 interface QueryOfVersion0 {
+  /** Runs the query in place of the session's client. */
+  tx: Executor | undefined;
+  all(parameters: unknown): Promise<unknown[]>;
+  get(parameters: unknown): Promise<unknown>;
+  values(parameters: unknown): Promise<Row[]>;
   /** A raw query has neither. */
   readonly fields: unknown;
   readonly customResultMapper: unknown;
@@ -24,12 +32,13 @@ interface QueryOfVersion0 {
 }
 
 interface QueryOfVersion1 {
+  getQuery(): { readonly sql: string };
   readonly mode: string;
   readonly executeMethod: string;
   readonly mapper: unknown;
   readonly executors: {
     run(parameters: unknown): Promise<ResultSet>;
-    all(parameters: unknown): Promise<unknown[]>;
+    all(parameters: InArgs): Promise<unknown[]>;
     get(parameters: unknown): Promise<unknown>;
   };
 }
@@ -37,13 +46,17 @@ interface QueryOfVersion1 {
 /**
  * Makes `all(sql…)` and `get(sql…)` return what Drizzle's other drivers do. Its libSQL driver drops a column named
  * `length` or a number, and in version 0.45 throws a TypeError if `get` finds no row. Only this session is changed.
+ *
+ * Queries whose rows Drizzle maps by position get arrays, since libSQL's rows cost more to build than most queries to run.
  */
 export function correctRawRows(session: QuerySession): void {
   const prepareQuery = session.prepareQuery.bind(session);
   session.prepareQuery = (...args) => {
     const query = prepareQuery(...args);
-    if ('executors' in query) correctVersion1(query);
-    else correctVersion0(query);
+    const arrays = readingArrays(session.tx ?? session.client);
+    if ('executors' in query) correctVersion1(query, arrays);
+    else if (!query.fields && !query.customResultMapper) correctVersion0(query);
+    else mapArrays(query, prepareQuery(...args) as QueryOfVersion0, arrays);
     return query;
   };
   session.extractRawAllValueFromBatchResult = ({ rows }) => rows.map(namedValues);
@@ -76,13 +89,24 @@ function rawReaderOf(
 }
 
 function correctVersion0(query: QueryOfVersion0): void {
-  if (query.fields || query.customResultMapper) return;
   query.mapAllResult = allRows;
   query.mapGetResult = firstRow;
 }
 
-function correctVersion1({ mode, executors }: QueryOfVersion1): void {
-  if (mode === 'arrays') return;
+/** Only `all` and `get` use the `twin`, because `run` and `values` give their rows to the application. */
+function mapArrays(query: QueryOfVersion0, twin: QueryOfVersion0, arrays: Executor): void {
+  twin.tx = arrays;
+  query.all = async (parameters) => query.mapAllResult(await twin.values(parameters));
+  query.get = async (parameters) => query.mapGetResult(await twin.values(parameters));
+}
+
+function correctVersion1(query: QueryOfVersion1, arrays: Executor): void {
+  const { mode, executors } = query;
+  if (mode === 'arrays') {
+    executors.all = async (args) =>
+      (await arrays.execute({ sql: query.getQuery().sql, args })).rows;
+    return;
+  }
   executors.all = (parameters) => executors.run(parameters).then(allRows);
   executors.get = (parameters) => executors.run(parameters).then(firstRow);
 }

@@ -12,12 +12,12 @@ import { type Statement, toStatement, type ValueRules } from './statements.ts';
 /** Runs one statement. `index` is its position in a batch. */
 export async function executeOn(
   executor: Pick<AdapterDatabase<PlainRow>, 'execute'>,
-  { sql, args }: Statement,
+  { sql, args, asArrays }: Statement,
   intMode: IntMode,
   index?: number,
 ): Promise<ResultSet> {
   const result = await translated(executor.execute(sql, args, optionsFor(intMode)), index);
-  return new Result(result, intMode);
+  return new Result(result, intMode, asArrays);
 }
 
 /** A libSQL transaction, and what Drizzle needs for its nested transactions. */

@@ -20,10 +20,11 @@ export class Result implements ResultSet {
   rowsAffected: number;
   lastInsertRowid: bigint | undefined;
 
-  constructor(source: QuorateResult<PlainRow>, intMode: IntMode) {
+  constructor(source: QuorateResult<PlainRow>, intMode: IntMode, asArrays = false) {
     this.columns = source.columns;
     this.columnTypes = source.columnTypes;
-    this.rows = source.rows.map(rowFactory(source.columns, intMode));
+    const arrays = valuesOf(source, intMode);
+    this.rows = asArrays ? (arrays as (Value[] & Row)[]) : arrays.map(rowFactory(source.columns));
     this.rowsAffected = source.rowsAffected;
     // A concurrent transaction depends on a row id only if the application reads it.
     const { get } = Object.getOwnPropertyDescriptor(source, 'lastInsertRowid') ?? {};
@@ -62,26 +63,35 @@ function toJson(value: Value): unknown {
  * rows like arrays, so a row also has `length` and indexes as non-enumerable properties. These hide a column with the
  * same name (such as "length"), except in the row's JSON and `namedValues`.
  */
-function rowFactory(columns: readonly string[], intMode: IntMode): (row: PlainRow) => Row {
-  const sourceNames = plainNames(columns);
+function rowFactory(columns: readonly string[]): (values: readonly Value[]) => Row {
   const hides = columns.some((name) => name === 'length' || /^\d+$/.test(name));
-  return (source) => {
+  const named = [...new Set(columns)].map((name) => ({ name, position: columns.indexOf(name) }));
+  // Assigning is much faster than defining, but would overwrite an index, or call the setter of `__proto__`.
+  const mayAssign = !hides && !columns.includes('__proto__');
+  return (values) => {
     const row = {} as Row;
-    const values = sourceNames.map((name) => toValue(source[name], intMode));
-    const define = (name: PropertyKey, value: unknown, enumerable: boolean): void => {
-      if (Object.hasOwn(row, name)) return;
-      Object.defineProperty(row, name, { value, enumerable, configurable: true, writable: true });
-    };
-    define('length', values.length, false);
-    for (const [index, value] of values.entries()) define(index, value, false);
-    for (const [index, name] of columns.entries()) define(name, values[index], true);
+    define(row, 'length', values.length, false);
+    for (let index = 0; index < values.length; index++) define(row, index, values[index], false);
+    for (const { name, position } of named) {
+      if (mayAssign) row[name] = values[position];
+      else if (!Object.hasOwn(row, name)) define(row, name, values[position], true);
+    }
     if (hides) {
-      const first = [...new Set(columns)].map((name) => [name, values[columns.indexOf(name)]]);
-      completeRows.set(row, Object.fromEntries(first));
-      define('toJSON', () => namedValues(row), false);
+      const entries = named.map(({ name, position }) => [name, values[position]]);
+      completeRows.set(row, Object.fromEntries(entries));
+      if (!Object.hasOwn(row, 'toJSON')) define(row, 'toJSON', () => namedValues(row), false);
     }
     return row;
   };
+}
+
+function define(row: Row, name: PropertyKey, value: unknown, enumerable: boolean): void {
+  Object.defineProperty(row, name, { value, writable: true, enumerable, configurable: true });
+}
+
+function valuesOf({ rows, columns }: QuorateResult<PlainRow>, intMode: IntMode): Value[][] {
+  const names = plainNames(columns);
+  return rows.map((row) => names.map((name) => toValue(row[name], intMode)));
 }
 
 function toValue(value: QuorateValue, intMode: IntMode): Value {

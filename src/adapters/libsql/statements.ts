@@ -3,7 +3,7 @@ import type { Args, InValue as QuorateValue } from '../../client/public.ts';
 import { copyOfBytes, isBlobParameter, isDate, isInt64 } from '../../common/base/index.ts';
 import { parameterNames } from '../../common/sql/index.ts';
 import { inOrderOfAppearance, inOwnTimeZone } from '../connection/index.ts';
-import type { InArgs, InStatement, IntMode, InValue } from './libsql-types.ts';
+import type { InArgs, InStatement, IntMode, InValue, ResultSet } from './libsql-types.ts';
 
 const INTEGER_FORMS = { number: Number, bigint: BigInt, string: String } as const;
 
@@ -18,6 +18,20 @@ export interface ValueRules {
 export interface Statement {
   readonly sql: string;
   readonly args?: Args;
+  /** True if its rows are read only by position, and so may be arrays. */
+  readonly asArrays?: boolean;
+}
+
+const AS_ARRAYS = Symbol('rows as arrays');
+
+/** A client or a transaction of this adapter. */
+export interface Executor {
+  execute(statement: { sql: string; args: InArgs; [AS_ARRAYS]?: true }): Promise<ResultSet>;
+}
+
+/** Returns an executor whose rows are plain arrays. */
+export function readingArrays(executor: Executor): Executor {
+  return { execute: ({ sql, args }) => executor.execute({ sql, args, [AS_ARRAYS]: true }) };
 }
 
 /**
@@ -31,7 +45,10 @@ export function toStatement(
 ): Statement {
   if (typeof statement === 'string') return withArgs(rules, statement, args);
   if (Array.isArray(statement)) return withArgs(rules, statement[0], statement[1]);
-  return withArgs(rules, statement.sql, statement.args);
+  const converted = withArgs(rules, statement.sql, statement.args);
+  return Object.hasOwn(statement, AS_ARRAYS)
+    ? Object.assign(converted, { asArrays: true })
+    : converted;
 }
 
 function withArgs(rules: ValueRules, sql: string, args: InArgs | undefined): Statement {

@@ -2,7 +2,7 @@ import { ExactValues, hasHiddenRowid } from '../../client/index.ts';
 import type { ResultSet } from '../../client/public.ts';
 import { isDate } from '../../common/base/index.ts';
 import type { Value } from '../../common/base/public.ts';
-import { asNumber, boundArguments } from '../connection/index.ts';
+import { asNumber, boundArguments, rowArrays } from '../connection/index.ts';
 import { COLUMN_TYPES, type ColumnType, type SqlQuery, type SqlResultSet } from './prisma-types.ts';
 
 /** How dates are stored: as ISO 8601 strings, or as milliseconds since 1970, as Prisma did before version 7. */
@@ -42,7 +42,7 @@ const SQL_TIMESTAMP = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d+)?$/;
 export function toPrismaResult(result: ResultSet): SqlResultSet {
   const { columns, columnTypes: declared } = result;
   const lastInsertRowid = hasHiddenRowid(result) ? undefined : result.lastInsertRowid;
-  const values = result.rows.map((row) => [...row]);
+  const values = rowArrays(result.rows, columns);
   const columnTypes = declared.map(
     (type, index) => DECLARED[type.toUpperCase()] ?? typeOf(values, index),
   );
