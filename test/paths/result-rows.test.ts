@@ -11,7 +11,8 @@ const stack = await Stack.start(1, false);
 const db = stack.clients[0].database('app');
 
 const NUMBERS = `create table n (i integer primary key);
-  with recursive c(i) as (select 1 union all select i + 1 from c limit 6000) insert into n select i from c`;
+  with recursive c(i) as (select 1 union all select i + 1 from c limit 6000) insert into n select i from c;
+  create virtual table note using fts5 (body); insert into note values ('a b'); create table player (rank)`;
 plain.exec(NUMBERS);
 await stack.run(db.executeMultiple(NUMBERS));
 
@@ -87,17 +88,24 @@ async function countHandedOver(...queries: readonly string[]): Promise<number> {
   return handedOver.size;
 }
 
-test("one large result in each turn of the event loop is read on the application's thread", async () => {
-  const queries = [1_000, 1_001, 1_002].map((count) => `select i from n limit ${count}`);
-  for (const sql of queries) expect(await countHandedOver(sql)).toBe(0);
-  expect(await countHandedOver(...queries, 'select i from n limit 3')).toBe(2);
+test("lists, sums, JSON and searches are read on the application's thread", async () => {
+  const lists = [1_000, 1_001, 6_000].map((count) => `select i from n limit ${count}`);
+  const others = [
+    'select sum(i) from n',
+    "select * from note('a*')",
+    'select rank from player',
+    'select json_group_array(i) from n',
+    "select i from n where i like '%77%'",
+  ];
+  expect(await countHandedOver(...lists, ...others)).toBe(0);
 });
 
 test.for([
-  ['too many rows', 'select i from n'],
-  ['too many bytes', `select '${'x'.repeat(1_000)}' as text from n limit 1000`],
-  ['work without rows', 'select sum(i) from n where i <= 1000'],
-  ['much work for each row', 'select i from n where i % 10 = 0 limit 200'],
+  ['too many rows', 'select a.i from n a, n b limit 40000'],
+  ['a ranked search', "select rank from note('a')"],
+  ['a long value', 'select hex(zeroblob(40000))'],
+  ['work without rows', 'select sum(a.i) from n a, n b where b.i <= 10'],
+  ['a function that cannot be bounded', "select json_patch('{}', '{}')"],
 ])("a query with %s leaves the application's thread", async ([, sql]) => {
   expect(await countHandedOver('select i from n limit 1500')).toBe(0);
   expect(await countHandedOver(sql)).toBe(1);

@@ -152,6 +152,7 @@ async function locally(comparison: Comparison, { before, target }: Program): Pro
 async function readOnly(comparison: Comparison, { before, target }: Program): Promise<void> {
   for (const call of before) await comparison.alone(comparison.onLeader, call);
   const transaction = await comparison.onFollower.transaction('read');
+  await comparison.alone(transaction, { sql: 'select 1', args: [] });
   await comparison.alone(transaction, target);
   transaction.close();
 }
@@ -253,5 +254,12 @@ export const WAYS: readonly Way[] = [
   ),
   way('read on a reader thread', 'queries', [], 'reader', oneByOne('onFollower')),
   way('read-only transaction', 'queries', [], 'reader', readOnly),
+  way(
+    'read-only transaction of the application',
+    'queries',
+    ['application-read'],
+    'application',
+    readOnly,
+  ),
   way('local read', 'queries', [], 'application', locally),
 ];

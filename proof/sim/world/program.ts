@@ -3,6 +3,7 @@ import type {
   LocalDraft,
   LocalQuery,
   LocalResult,
+  LocalSnapshot,
   LocalTransaction,
 } from '../../../src/client/index.ts';
 import {
@@ -140,7 +141,10 @@ export class HostingProgram implements InProcessNode {
       const forks = Forks.forTransactions(published, {
         budget: { progress: 8, pages: new Threshold(this.#pages) },
       });
-      const reader = new ShortReader(Forks.short(published));
+      // Time stands still during a read here, so some programs get the small budget of the consensus thread instead.
+      const reader = new ShortReader(
+        this.#pages === 4 ? Forks.short(published) : Forks.forReads(published),
+      );
       this.#life?.confirmations.close();
       const confirmations = new ApplicationReads({
         shared: published.reads,
@@ -178,6 +182,10 @@ export class HostingProgram implements InProcessNode {
   ): ReturnType<InProcessNode['readLeased']> {
     const life = this.#member.node && this.#current;
     return life?.confirmations.leased(database, () => this.read(database, declaration, query));
+  }
+
+  snapshot(database: string, declaration: string): LocalSnapshot | undefined {
+    return this.#member.node && this.#current?.reader.snapshot(database, declaration, takeValues);
   }
 
   draft(database: string, declaration: string): LocalDraft | undefined {

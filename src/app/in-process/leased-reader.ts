@@ -18,8 +18,8 @@ import {
 } from '../../core/machine/index.ts';
 import { readUnderLease } from '../../core/node/index.ts';
 import { engineOptions, type SqliteSettings } from '../../host/index.ts';
-import { ResultBudget } from './result-budget.ts';
 import { SharedFreshness } from './shared-freshness.ts';
+import { takeValues } from './take-values.ts';
 
 /** What a thread other than the one that started a node needs to read its replica. It can be sent to one thread. */
 export interface SharedReplica {
@@ -36,7 +36,6 @@ export class LeasedReader {
   readonly #freshness: SharedFreshness;
   readonly #forks: Forks;
   readonly #reader: ShortReader;
-  readonly #budget = new ResultBudget();
   readonly #paths = new FastPaths();
   readonly #applied = () => logIndex(this.#freshness.read().applied);
   /** Whether the query has asked for the local time in an unknown zone, for which the node has the error. */
@@ -47,18 +46,15 @@ export class LeasedReader {
     const directory = new SharedDirectory(messages, new PageFileReader(files).read);
     directoryPort.unref();
     this.#freshness = new SharedFreshness(freshness);
-    this.#forks = Forks.short(
-      {
-        ...engineOptions(sqlite),
-        module: () => sqlite.module,
-        directory: () => directory,
-        // The timer that releases a pin must not keep a finished program alive.
-        clock: backgroundClock,
-        timeZone: (atMs) => this.#offsetAt(atMs),
-        ...memory,
-      },
-      this.#budget,
-    );
+    this.#forks = Forks.forReads({
+      ...engineOptions(sqlite),
+      module: () => sqlite.module,
+      directory: () => directory,
+      // The timer that releases a pin must not keep a finished program alive.
+      clock: backgroundClock,
+      timeZone: (atMs) => this.#offsetAt(atMs),
+      ...memory,
+    });
     this.#reader = new ShortReader(this.#forks);
   }
 
@@ -83,9 +79,7 @@ export class LeasedReader {
   #leased(database: string, query: LocalQuery): ReturnType<InProcessNode['readLeased']> {
     try {
       return readUnderLease(this.#freshness.reads, this.#applied, database, () =>
-        this.#reader.read(database, '', query.sql, (statement) =>
-          this.#budget.takeValues(statement, query),
-        ),
+        this.#reader.read(database, '', query.sql, (statement) => takeValues(statement, query)),
       );
     } catch {
       // The caller's stack may have overflowed, which the node's own threads do not share.

@@ -7,11 +7,7 @@ import { parameterIndex, tooManyParameters } from '../../core/machine/index.ts';
  * Runs a statement with the query's parameters, and returns its rows as JavaScript values. Throws QuorateError:
  * PARAMETERS, and SQLite's codes.
  */
-export function takeValues(
-  statement: Statement,
-  query: LocalQuery,
-  onRow?: (row: readonly Value[]) => void,
-): LocalResult {
+export function takeValues(statement: Statement, query: LocalQuery): LocalResult {
   bind(statement, query.parameters);
   const rows: Value[][] = [];
   const { rowsMax, bigints } = query;
@@ -23,9 +19,7 @@ export function takeValues(
       ? statement.bigint(column)
       : statement.value(column);
   while (more) {
-    const row = names.map(valueAt);
-    rows.push(row);
-    onRow?.(row);
+    rows.push(names.map(valueAt));
     more = rows.length < rowsMax && statement.step();
   }
   return { columns: names, columnTypes: types, rows };

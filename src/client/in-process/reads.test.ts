@@ -27,6 +27,8 @@ class Neighbour implements InProcessNode {
     throw new Error('there are no transactions here');
   }
 
+  snapshot(): undefined {}
+
   draft(): undefined {}
 
   resume(): undefined {}
@@ -131,18 +133,18 @@ describe('a read in the process', () => {
     expect(cluster.statements).toHaveLength(6);
   });
 
-  test('that is declined runs at a server, and so do the next 64 with the same SQL', async () => {
+  test('that is declined runs at a server, and so does the next one with the same SQL', async () => {
     const { cluster, neighbour } = await warm();
     const database = cluster.client.database('app');
     neighbour.declines = true;
     await cluster.clock.until(database.query('SELECT long'));
     expect(cluster.statements).toEqual(['SELECT long']);
     neighbour.declines = false;
-    for (let i = 0; i < 64; i++) await cluster.clock.until(database.query('SELECT long'));
+    await cluster.clock.until(database.query('SELECT long'));
     expect(neighbour.queries).toHaveLength(1);
     await cluster.clock.until(database.query('SELECT long'));
     expect(neighbour.queries).toHaveLength(2);
-    expect(cluster.statements).toHaveLength(65);
+    expect(cluster.statements).toHaveLength(2);
     await cluster.clock.until(database.query('SELECT short'));
     expect(neighbour.queries).toHaveLength(3);
   });

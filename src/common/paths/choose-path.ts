@@ -4,14 +4,15 @@ import type { ExtensionParameters } from '../wire/index.ts';
 import { placementOf } from './placement.ts';
 
 const SHORT = { sqlLength: 4 * 1024, valueLength: 16 * 1024 } as const;
+const TIMED = { sqlLength: 32 * 1024, valueLength: 64 * 1024 } as const;
 
 /**
  * The fast paths, each with the longest SQL and the longest value that it takes, in characters or bytes. A budget is
  * checked only between SQLite's operations, so these limits keep each single operation short, and compiling too.
  */
 export const FAST_PATHS = {
-  'application-read': SHORT,
-  'application-transaction': { sqlLength: 32 * 1024, valueLength: 64 * 1024 },
+  'application-read': TIMED,
+  'application-transaction': TIMED,
   'consensus-read': SHORT,
   'consensus-transaction': SHORT,
 } as const;

@@ -1,12 +1,22 @@
 import { expect, test } from 'vitest';
 import { SlowStatements } from './slow-statements.ts';
 
-test('a slow statement skips the fast path 64 times, and other statements do not', () => {
-  const texts = new SlowStatements();
+/** Lets an attempt fail, and returns the number of executions before the next attempt. */
+function skipsAfterFailure(texts: SlowStatements): number {
   texts.add('long');
-  for (let i = 0; i < 64; i++)
-    expect([texts.skip('long'), texts.skip('short')]).toEqual([true, false]);
-  expect(texts.skip('long')).toBe(false);
+  expect(texts.skip('short')).toBe(false);
+  let skips = 0;
+  while (texts.skip('long')) skips++;
+  return skips;
+}
+
+test('the skipped executions double with each failure, and halve with each success', () => {
+  const texts = new SlowStatements();
+  expect(Array.from({ length: 8 }, () => skipsAfterFailure(texts))).toEqual([
+    1, 2, 4, 8, 16, 32, 64, 64,
+  ]);
+  for (let i = 0; i < 4; i++) expect(texts.skip('long')).toBe(false);
+  expect(skipsAfterFailure(texts)).toBe(8);
 });
 
 test('when there are too many statements, the latest is remembered', () => {

@@ -1,28 +1,40 @@
 /** Maximum number of SQL texts that are remembered as slow. */
 const STATEMENTS_MAX = 256;
-/** How many executions of a slow query go to another thread before it is tried on the calling thread again. */
-const SKIPS = 64;
+/** A slow execution adds this to its statement's score. Each attempt takes 1 off, whatever its result. */
+const PENALTY = 2;
+/** At this score, 64 executions are skipped. */
+const SCORE_MAX = PENALTY + 6;
 
-/** Remembers queries that took too long on the calling thread, so that their next executions go to another thread. */
+interface SlowStatement {
+  score: number;
+  /** How many more executions are sent straight to another thread. */
+  skipsLeft: number;
+}
+
+/**
+ * Remembers queries that took too long on the calling thread, so that their next executions go to another thread: one
+ * after the first time, then 2, 4, and up to 64. Each success halves that number again, since a query may be slow only
+ * for a few parameters, or because of a garbage collection.
+ */
 export class SlowStatements {
-  /** For each slow SQL text: how many more executions are sent straight to another thread. */
-  readonly #skipsLeft = new Map<string, number>();
+  readonly #statements = new Map<string, SlowStatement>();
 
   /** Records that the query with this SQL text took too long to run on the calling thread. */
-  add(text: string): void {
-    if (this.#skipsLeft.size >= STATEMENTS_MAX) this.#skipsLeft.clear();
-    this.#skipsLeft.set(text, SKIPS);
+  add(sql: string): void {
+    const score = Math.min(SCORE_MAX, (this.#statements.get(sql)?.score ?? 0) + PENALTY);
+    if (this.#statements.size >= STATEMENTS_MAX) this.#statements.clear();
+    this.#statements.set(sql, { score, skipsLeft: 2 ** (score - PENALTY) });
   }
 
-  /**
-   * Whether this query recently took too long on the calling thread, and so should run on another thread. After `SKIPS`
-   * such answers it returns false, so that the query is tried on the calling thread again.
-   */
-  skip(text: string): boolean {
-    const left = this.#skipsLeft.get(text);
-    if (left === undefined) return false;
-    if (left > 1) this.#skipsLeft.set(text, left - 1);
-    else this.#skipsLeft.delete(text);
-    return true;
+  /** Whether this execution of the query should run on another thread. If not, it counts as an attempt. */
+  skip(sql: string): boolean {
+    const slow = this.#statements.get(sql);
+    if (slow === undefined) return false;
+    if (slow.skipsLeft > 0) {
+      slow.skipsLeft--;
+      return true;
+    }
+    if (--slow.score === 0) this.#statements.delete(sql);
+    return false;
   }
 }

@@ -133,7 +133,7 @@ describe.each([{ threads: true }, { threads: false }])(
       await expect(db.query('SELECT 1; SELECT 2')).rejects.toMatchObject({
         code: 'STATEMENT_TAIL',
       });
-      expect(await db.query("SELECT instr('abc', 'c') AS n")).toEqual([{ n: 3 }]);
+      expect(await db.query("SELECT length(json_patch('{}', '[1]')) AS n")).toEqual([{ n: 3 }]);
       expect(await db.query('PRAGMA integrity_check')).toEqual([{ integrity_check: 'ok' }]);
       expect(counts.declined - before).toBeGreaterThanOrEqual(4);
     });

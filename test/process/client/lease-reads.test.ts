@@ -1,8 +1,11 @@
 import { join } from 'node:path';
+import sqlite3 from '@sqlite.org/sqlite-wasm';
+import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
 import { handOver } from '../../support/processes/members.ts';
 import { freePort } from '../../support/processes/processes.ts';
+import { FIRST_SEED, runsOr } from '../../support/seeds.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* Reads on the application's thread of three voters, whose other threads and sockets are real. */
@@ -80,6 +83,59 @@ test('each read sees the write before it, beside writes to another table and thr
     isOver = true;
     await visits;
   }
+});
+
+test('JSON, LIKE and full-text reads equal SQLite under the lease, while other members write (LEASE)', async () => {
+  const schema = 'CREATE VIRTUAL TABLE note USING fts5 (body)';
+  const write = 'INSERT OR REPLACE INTO note (rowid, body) VALUES (?, ?)';
+  const queries = [
+    "SELECT rowid FROM note(? || '*') ORDER BY rowid",
+    "SELECT rowid FROM note WHERE body LIKE '%' || ? || '%' ORDER BY rowid",
+    'SELECT json_group_array(json_array(rowid, body)) AS notes FROM note WHERE body > ?',
+  ];
+  const plain = new (await sqlite3()).oo1.DB(':memory:', 'c').exec(schema);
+  const shops = nodes.map((node) => node.database('shop', { consistency: 'lease' }));
+  await shops[0].execute(schema);
+  const word = fc.integer({ min: 1, max: 20 }).map((n) => `w${n}`);
+  const changes = fc.tuple(fc.nat(2), fc.nat(30), fc.array(word, { minLength: 1 }));
+  for (const node of nodes)
+    await expect.poll(() => readsUnderLease(node), { timeout: 60_000 }).toBe(true);
+  const before = await Promise.all(nodes.map(countersOf));
+  for (const [writer, id, words] of fc.sample(changes, { seed: FIRST_SEED, numRuns: runsOr(80) })) {
+    plain.exec({ sql: write, bind: [id, words.join(' ')] });
+    await shops[writer].execute(write, [id, words.join(' ')]);
+    const visit = shops[(writer + 1) % 3].execute("INSERT INTO visit (page) VALUES ('/')");
+    const reads = shops.flatMap((shop) =>
+      queries.map(async (sql) => {
+        const args = [words[0]];
+        const answers = await Promise.all([
+          shop.query(sql, args),
+          shop.transaction((tx) => tx.query(sql, args), { mode: 'read' }),
+        ]);
+        answers.push(await shop.query(sql, args));
+        for (const answer of answers) expect(answer, sql).toEqual(plain.selectObjects(sql, args));
+      }),
+    );
+    await Promise.all([visit, ...reads]);
+  }
+  for (const [at, node] of nodes.entries())
+    expect((await countersOf(node)).leasedReads).toBeGreaterThan(before[at].leasedReads);
+  plain.close();
+});
+
+test('read-only transactions take their snapshots to reader threads, beside writes (M36)', async () => {
+  const movesWithItsSnapshot = (node: QuorateNode): Promise<void> =>
+    node.database('shop').transaction(
+      async (tx) => {
+        const before = await tx.query(READ);
+        await node.database('shop').execute('UPDATE stock SET n = n + 1');
+        expect(await node.database('shop').query(READ)).not.toEqual(before);
+        expect((await tx.batch([READ]))[0].rows).toEqual(before);
+      },
+      { mode: 'read' },
+    );
+  for (let round = 0; round < 20; round++)
+    await Promise.all([...nodes, ...nodes].map(movesWithItsSnapshot));
 });
 
 test.each(['lease', 'local'] as const)(

@@ -75,6 +75,11 @@ export interface NodeRequest {
   readonly declaration: string;
   /** True if the client expects an open transaction. If there is none, the request fails instead of autocommitting. */
   readonly inTransaction: boolean;
+  /**
+   * For the BEGIN of a read-only session: the transaction reads the version whose log index is exactly `minimumIndex`,
+   * which the application in the node's process has pinned (M36).
+   */
+  readonly continuesSnapshot?: boolean | undefined;
   /** Set on a BEGIN IMMEDIATE that stands for a concurrent transaction. It is only shown and counted. */
   readonly lockReason?: LockReason | undefined;
 }

@@ -16,17 +16,27 @@ export interface Budget {
   readonly pages: Threshold;
 }
 
-/** Limit of a query: a time in ms (0 = none), or, on a thread with other duties, a count of operations and pages. */
-export type RunLimit =
-  | { readonly statementMs: number; readonly nowMs: () => number }
-  | { readonly budget: Budget };
+/** Limits the time of a query. */
+interface TimeLimit {
+  /** 0 = no limit. */
+  readonly statementMs: number;
+  readonly nowMs: () => number;
+  /** If set, the query also ends after this many checks of the time. */
+  readonly checks?: number;
+  /** If set, the time between two checks counts as at most this. */
+  readonly pauseMs?: number;
+}
+
+/** Limit of a query: a time, or, on a thread with other duties, a count of operations and pages. */
+export type RunLimit = TimeLimit | { readonly budget: Budget };
 
 /** Runs queries synchronously on the calling thread, and interrupts those that exceed a limit of time or work. */
 export class DirectRun {
   readonly hooks: ConnectionHooks;
   readonly #statementMs: number;
-  /** The query's deadline. Set only at SQLite's first progress callback, so short queries never read the clock. */
-  #deadlineMs: number | undefined;
+  /** When the time was last checked. Set only from SQLite's first progress callback, so short queries never read the clock. */
+  #checkedAt: number | undefined;
+  #spentMs = 0;
   #share = 1;
   #tooLong = false;
   /** True while a query runs. Only pages that are read during that time count against the query's limit. */
@@ -48,19 +58,24 @@ export class DirectRun {
         exhaust,
       };
     } else {
-      const { statementMs, nowMs } = limit;
+      const { statementMs } = limit;
       this.#statementMs = statementMs;
-      const isLate = (): boolean => statementMs !== 0 && this.#isLate(nowMs(), freeChecks);
+      const isLate = (): boolean => statementMs !== 0 && this.#isLate(limit, freeChecks);
       // One SQLite operation may read many pages, so page reads check the time too. Only every 16th does, for speed.
       const pageRead = (): boolean => ++this.#pages % 16 === 0 && isLate();
       this.hooks = { progress: isLate, progressOperations, pageRead, exhaust };
     }
   }
 
-  #isLate(now: number, freeChecks: number): boolean {
-    this.#deadlineMs ??= now + this.#share * this.#statementMs;
+  #isLate(limit: TimeLimit, freeChecks: number): boolean {
+    const { checks = Number.POSITIVE_INFINITY, pauseMs = Number.POSITIVE_INFINITY } = limit;
+    const now = limit.nowMs();
+    if (this.#checkedAt === undefined) this.#spentMs = 0;
+    else this.#spentMs += Math.min(now - this.#checkedAt, pauseMs);
+    this.#checkedAt = now;
+    const isOverdue = this.#spentMs > this.#share * this.#statementMs;
     const isFree = ++this.#progressed <= freeChecks && this.#share === 1;
-    return this.#spent(!isFree && now > this.#deadlineMs);
+    return this.#spent(this.#progressed > checks || (!isFree && isOverdue));
   }
 
   #spent(isSpent: boolean): boolean {
@@ -111,7 +126,7 @@ export class DirectRun {
     this.#tooLong = false;
     this.#progressed = 0;
     this.#pages = 0;
-    this.#deadlineMs = undefined;
+    this.#checkedAt = undefined;
     try {
       return work();
     } catch (error) {
@@ -132,7 +147,7 @@ export class DirectRun {
       this.#querying = wasQuerying;
       this.#progressed = 0;
       this.#pages = 0;
-      this.#deadlineMs = undefined;
+      this.#checkedAt = undefined;
     }
   }
 

@@ -10,6 +10,7 @@ export class PinnedDatabase {
   /** Log index of the pinned version. */
   readonly index: number;
   #uses = 0;
+  #holders = 1;
 
   constructor(pool: ForkConnectionPool, pooled: ForkConnection) {
     this.#pool = pool;
@@ -58,7 +59,13 @@ export class PinnedDatabase {
     });
   }
 
+  /** Adds a holder, who must call `release` too. */
+  retain(): this {
+    this.#holders++;
+    return this;
+  }
+
   release(): void {
-    this.#pool.release(this.#pooled);
+    if (--this.#holders === 0) this.#pool.release(this.#pooled);
   }
 }

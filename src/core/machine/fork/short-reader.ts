@@ -8,6 +8,7 @@ import { StatementRun } from '../statement/run.ts';
 import { resultOf } from '../statement/sql-job.ts';
 import type { Forks } from './forks.ts';
 import type { PinnedDatabase } from './pinned-database.ts';
+import { ShortSnapshot } from './short-snapshot.ts';
 
 const NO_COUNTERS = freshCounters();
 
@@ -33,7 +34,7 @@ export interface ShortAnswer {
 export class ShortReader {
   readonly #forks: Forks;
 
-  /** `forks` must come from `Forks.short`. */
+  /** `forks` must come from `Forks.short` or `Forks.forReads`. */
   constructor(forks: Forks) {
     this.#forks = forks;
   }
@@ -50,6 +51,15 @@ export class ShortReader {
       const pin = this.#forks.newest(database, declaration);
       return { index: logIndex(pin.index), taken: pin.query(sql, take), version: pin };
     });
+  }
+
+  /** Begins a read-only transaction, whose queries `take` binds and steps. */
+  snapshot<Query extends { readonly sql: string }, Result>(
+    database: string,
+    declaration: string,
+    take: (statement: Statement, query: Query) => Result,
+  ): ShortSnapshot<Query, Result> {
+    return new ShortSnapshot(() => this.#forks.keepNewest(database, declaration), take);
   }
 
   /** Whether BEGIN can be answered on this thread: the database exists, and the client's migrations allow writes. */

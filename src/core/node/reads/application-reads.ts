@@ -45,6 +45,11 @@ export class ApplicationReads {
   /** Calls `done` with a read index that a majority has confirmed (M25), once it is applied here; undefined = none. */
   confirm(level: 'linearizable' | 'lease', done: ReadIndexCallback): void {
     const { shared, clock, ask } = this.#options;
+    const leased = level === 'lease' ? this.#leasedIndex() : undefined;
+    if (leased !== undefined) {
+      done(leased);
+      return;
+    }
     // A leader's commit index is read now: later entries need not be seen, so the reads need not wait for them.
     const { quorum, index: ownCommit } = shared.read();
     let isDone = false;
@@ -75,6 +80,14 @@ export class ApplicationReads {
     });
     if (isAsked) this.#timer ??= clock.after(LATE_MS, this.#onTimer);
     else waiting.fallBack();
+  }
+
+  /** Returns the index that reads under the node's lease must see, if there is a lease and that index is applied (M26). */
+  #leasedIndex(): LogIndex | undefined {
+    const { shared, applied } = this.#options;
+    shared.wantLease();
+    const index = shared.leased()?.index;
+    return index !== undefined && index <= applied() ? index : undefined;
   }
 
   close(): void {

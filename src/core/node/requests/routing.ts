@@ -8,7 +8,7 @@ export const FRESH: SessionState = { transaction: 'none', aborted: false, ownCon
 export interface RouteQuestion {
   /** This node is the leader and not handing leadership over. */
   readonly leader: boolean;
-  readonly request: Pick<NodeRequest, 'work' | 'consistency'>;
+  readonly request: Pick<NodeRequest, 'work' | 'consistency' | 'continuesSnapshot'>;
   readonly session: { readonly readOnly: boolean; readonly state: SessionState } | undefined;
   /** The caller has a read-only token. */
   readonly onlyReads?: boolean | undefined;
@@ -51,7 +51,8 @@ export function route(question: RouteQuestion): Route {
   if (session?.readOnly) {
     if (redirectedBy.length > 0) return REDIRECTED;
     // A read-only transaction keeps the version that its first statement saw, so later statements need not wait.
-    const condition = transaction === 'none' ? readCondition(consistency, leader) : 'none';
+    const hasBegun = transaction !== 'none' || request.continuesSnapshot === true;
+    const condition = hasBegun ? 'none' : readCondition(consistency, leader);
     return { target: 'reader', condition };
   }
   // A reader can neither write nor take the write lock. The SQL thread checks the rights of a schema request itself.

@@ -8,7 +8,13 @@ import {
   whyIncompatible,
 } from '../../../common/migration-rules/index.ts';
 import { type Connection, InternalSql, type Naming, STORED_NAMES } from '../../engine/index.ts';
-import { type PageMemory, type PageSource, TOO_OLD, type Version } from '../../pages/index.ts';
+import {
+  type PageMemory,
+  type PageSource,
+  type Pin,
+  TOO_OLD,
+  type Version,
+} from '../../pages/index.ts';
 import { namingOf } from '../migration/renames/naming.ts';
 import { SchemaStore } from '../migration/store.ts';
 import { statementFenceOf } from './statement-fence.ts';
@@ -132,17 +138,17 @@ export class Fences {
   }
 
   /**
-   * Gives a connection that has not read yet the names that the session uses in the newest committed version, and then
+   * Gives a connection that has not read yet the names that the session uses in the version of `pin`, and then
    * calls `read`, which may begin to read that version. Returns why the session may not read it; undefined = it may.
    */
   enter(
     connection: Connection,
     declaration: string,
     read?: () => void,
+    pin: Pin = connection.source.pinPublished(),
   ): RequestFailure | undefined {
     const { source } = connection;
     const fence = this.of(source);
-    const pin = source.pinPublished();
     let refused: RequestFailure | undefined;
     connection.readAt(pin, () => {
       refused = fence.check(pin.version, source.memory, declaration, false, () => connection);

@@ -1,0 +1,52 @@
+import { type Clock, pause } from '../base/index.ts';
+import { APPLICATION_LIMITS } from './application-limits.ts';
+
+/** Reads are only added up until they have taken this long, in ms. That spares most turns a timer. */
+const UNWATCHED_MS = 1;
+
+/** Limits the time of all reads in one turn of the event loop. They run without a pause, even if each is awaited. */
+export class TurnBudget {
+  readonly #clock: Clock;
+  #spentMs = 0;
+  /** How much longer this turn's reads have taken than quick ones would, in all and for each SQL text. */
+  #excessMs = 0;
+  readonly #excessMsBySql = new Map<string, number>();
+  /** Resolves when the budget is renewed. Only this class sets it. */
+  nextTurn: Promise<void> | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  /**
+   * Says where and when a read may run. Quick reads wait for `nextTurn`, which costs less than another thread would.
+   * Costly ones never wait, since quick ones would have to queue behind them.
+   */
+  place(sql: string): 'here' | 'next-turn' | 'elsewhere' {
+    const isSpent = this.#spentMs >= APPLICATION_LIMITS.turnMs;
+    if (this.#excessMs < APPLICATION_LIMITS.costlyReadsMs) return isSpent ? 'next-turn' : 'here';
+    return isSpent || (this.#excessMsBySql.get(sql) ?? 0) > 0 ? 'elsewhere' : 'here';
+  }
+
+  /** Records the time of a read, which was wasted if the fast path has declined it. */
+  spend(sql: string, ms: number, isDeclined: boolean): void {
+    this.#spentMs += ms;
+    if (this.#spentMs < UNWATCHED_MS) return;
+    this.nextTurn ??= this.#renew();
+    const ownMs = isDeclined ? ms : Math.min(ms, APPLICATION_LIMITS.pauseMs);
+    const excessMs = ownMs - APPLICATION_LIMITS.quickReadMs;
+    this.#excessMs += excessMs;
+    if (this.#excessMs > 0)
+      this.#excessMsBySql.set(sql, (this.#excessMsBySql.get(sql) ?? 0) + excessMs);
+  }
+
+  async #renew(): Promise<void> {
+    // The first pause may end in this very iteration of the event loop, before any timer or socket was served.
+    await pause(this.#clock, 0);
+    await pause(this.#clock, 0);
+    this.nextTurn = undefined;
+    this.#spentMs = 0;
+    this.#excessMs = 0;
+    this.#excessMsBySql.clear();
+  }
+}

@@ -1,0 +1,89 @@
+// Read-only transactions that begin on the application's thread, and keep their snapshot when they move to a reader.
+import { afterAll, beforeEach, describe, expect, test } from 'vitest';
+import type { Transaction } from '../../src/client/index.ts';
+import { LIMITS } from '../../src/common/base/index.ts';
+import { Stack, type Thread } from './stack.ts';
+
+const stack = await Stack.start(1, true);
+const writer = stack.clients[0].database('app');
+await stack.run(writer.executeMultiple('create table counter (n); insert into counter values (0)'));
+
+const READ = 'select n from counter';
+const raise = async (): Promise<unknown> =>
+  (await writer.first('update counter set n = n + 1 returning n'))?.n;
+const read = async (tx: Transaction): Promise<unknown> => (await tx.first(READ))?.n;
+const threads = new Set<Thread>();
+
+const MOVES: Record<string, (tx: Transaction) => Promise<unknown>> = {
+  'a long query': (tx) =>
+    tx.query(
+      'with s(i) as (select 1 union all select i + 1 from s limit 20000) select max(i) from s',
+    ),
+  'a large value': (tx) => tx.query('select zeroblob(100000)'),
+  'an error': (tx) => expect(tx.query('select * from missing')).rejects.toThrow('no such table'),
+  'a write': (tx) =>
+    expect(tx.execute('delete from counter')).rejects.toMatchObject({ code: 'SQLITE_READONLY' }),
+  'a batch': (tx) => tx.batch([READ, READ]),
+  'a stream': (tx) => tx.stream(READ).next(),
+  'calls at once': (tx) => Promise.all([read(tx), tx.query('pragma user_version'), read(tx)]),
+  'a pause': () => stack.sleep(500),
+};
+
+beforeEach(() => {
+  threads.clear();
+  stack.force(['application-read']);
+  stack.onStep = (thread, sql) => void (sql === READ && threads.add(thread));
+});
+afterAll(() => stack.close());
+
+describe.for([0, 1])('in application %i', (at) => {
+  const db = stack.clients[at].database('app');
+  const inTransaction = (run: (tx: Transaction) => Promise<void>): Promise<void> =>
+    stack.run(db.transaction(run, { mode: 'read' }));
+
+  test('short queries stay on its thread, and share a snapshot', async () => {
+    const n = await stack.run(raise());
+    await inTransaction(async (tx) => {
+      expect(await read(tx)).toBe(n);
+      const newer = await raise();
+      expect([(await db.first(READ))?.n, await read(tx)]).toEqual([newer, n]);
+    });
+    expect([...threads]).toEqual(['application']);
+  });
+
+  test.for(Object.keys(MOVES))('the snapshot outlasts a move for %s (M36)', async (cause) => {
+    await inTransaction(async (tx) => {
+      const n = await read(tx);
+      expect(await raise()).toBe((await db.first(READ))?.n);
+      await MOVES[cause](tx);
+      await raise();
+      expect(await read(tx)).toBe(n);
+    });
+    expect([...threads]).toEqual(['application', 'reader']);
+  });
+
+  test.for([0, 500])('the first query chooses the snapshot, after a pause of %i ms', async (ms) => {
+    await inTransaction(async (tx) => {
+      await stack.sleep(ms);
+      const n = await raise();
+      await db.query(READ);
+      expect(await read(tx)).toBe(n);
+    });
+  });
+
+  test('the snapshot keeps its schema', async () => {
+    await inTransaction(async (tx) => {
+      const before = await tx.query('select * from counter');
+      await writer.execute(`alter table counter add column added_${at}`);
+      await stack.sleep(500);
+      expect(await tx.query('select * from counter')).toEqual(before);
+    });
+  });
+});
+
+test('a forgotten transaction ends at the time limit of the node', async () => {
+  const tx = await stack.run(writer.transaction('read'));
+  await stack.run(read(tx));
+  await stack.run(stack.sleep(LIMITS.transactionTotalMs + 1_000));
+  await expect(stack.run(read(tx))).rejects.toMatchObject({ code: 'TRANSACTION_TOO_LONG' });
+});
