@@ -1,3 +1,4 @@
+import type { Query } from 'drizzle-orm';
 import type { InArgs, ResultSet, Row } from '../libsql/index.ts';
 import { namedValues } from '../libsql/results.ts';
 import { type Executor, readingArrays } from '../libsql/statements.ts';
@@ -32,7 +33,7 @@ interface QueryOfVersion0 {
 }
 
 interface QueryOfVersion1 {
-  getQuery(): { readonly sql: string };
+  getQuery(): Query;
   readonly mode: string;
   readonly executeMethod: string;
   readonly mapper: unknown;

@@ -409,9 +409,9 @@ describe('a short read', () => {
     expect([fixture.tries, fixture.posted.length]).toEqual([2, 2]);
     fixture.run(request('select 2', { consistency: 'local' }));
     expect(fixture.tries).toBe(3);
-    // A query that took too long once is tried again later.
+    // A query that keeps taking too long is tried again ever more rarely.
     for (let i = 0; i < 64; i++) fixture.run(read);
-    expect(fixture.tries).toBe(4);
+    expect(fixture.tries).toBe(8);
   });
 
   test('many that wait in a session end one after another, however many they are', () => {
