@@ -1,11 +1,26 @@
-import { type Deadlines, type Expiring, logIndex } from '../../common/base/index.ts';
+import { type Deadlines, type Expiring, type LogIndex, logIndex } from '../../common/base/index.ts';
 import { APPLICATION_LIMITS } from '../../common/paths/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import { Call } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, RunResponse } from '../links/link.ts';
-import type { BegunSnapshot, InProcessReads } from './reads.ts';
+import type { LocalSnapshot } from './node.ts';
 
 const NO_RESULT = { rowsAffected: 0, lastInsertRowid: 0n, columns: [], columnTypes: [] };
+
+/** A read-only transaction whose BEGIN has met its consistency level in this process. */
+export interface BegunSnapshot {
+  readonly begin: RunRequest;
+  /** The log index that the transaction must see, and that the node has applied. */
+  readonly index: LogIndex;
+  readonly snapshot: LocalSnapshot;
+  readonly tenant: Call['tenant'];
+}
+
+/** What a transaction needs of `InProcessReads`. */
+interface Reads extends Pick<RunResponse, 'executedBy'> {
+  suits(run: RunRequest): boolean;
+  read(run: RunRequest, call: Call, within: BegunSnapshot): Promise<RunResponse | undefined>;
+}
 
 /**
  * A read-only transaction that runs its queries on the caller's thread. It moves to a reader thread, with its snapshot
@@ -18,16 +33,11 @@ export class SnapshotStream implements LinkStream, Expiring {
   /** A stream to this process's node, which hears of it only if the transaction moves. */
   readonly #stream: LinkStream;
   readonly #begun: BegunSnapshot;
-  readonly #reads: InProcessReads;
+  readonly #reads: Reads;
   readonly #deadlines: Deadlines;
   #moved: Promise<unknown> | undefined;
 
-  constructor(
-    stream: LinkStream,
-    begun: BegunSnapshot,
-    reads: InProcessReads,
-    deadlines: Deadlines,
-  ) {
+  constructor(stream: LinkStream, begun: BegunSnapshot, reads: Reads, deadlines: Deadlines) {
     this.endpoint = stream.endpoint;
     this.#stream = stream;
     this.#begun = begun;

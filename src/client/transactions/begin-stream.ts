@@ -1,11 +1,10 @@
 import type { Call } from '../call.ts';
 import type { ClientContext } from '../client-context.ts';
-import { SnapshotStream } from '../in-process/snapshot-stream.ts';
 import type { LinkStream, RunRequest, StreamOptions } from '../links/link.ts';
 
 /** Opens a stream on a suitable node, and sends its first request. A failure leaves the database unchanged. */
 export function beginStream(
-  { dispatcher, transactions, inProcess, deadlines }: ClientContext,
+  { dispatcher, transactions, inProcess }: ClientContext,
   options: StreamOptions,
   first: RunRequest,
   call: Call,
@@ -13,10 +12,8 @@ export function beginStream(
   // Nothing is written yet, so the request may be retried on another node.
   return dispatcher.run({ write: false, readFrom: first.readFrom }, call, async (endpoint) => {
     const stream = transactions?.openStream(endpoint, options) ?? endpoint.openStream(options);
-    if (options.readOnly && inProcess !== undefined) {
-      const begun = await inProcess.begin(endpoint, first, call);
-      if (begun !== undefined) return new SnapshotStream(stream, begun, inProcess, deadlines);
-    }
+    const local = options.readOnly ? await inProcess?.begin(stream, first, call) : undefined;
+    if (local !== undefined) return local;
     try {
       await stream.run(first, call);
       return stream;

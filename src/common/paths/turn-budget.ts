@@ -1,4 +1,4 @@
-import { type Clock, pause } from '../base/index.ts';
+import type { Clock } from '../base/index.ts';
 import { APPLICATION_LIMITS } from './application-limits.ts';
 
 /** Reads are only added up until they have taken this long, in ms. That spares most turns a timer. */
@@ -32,7 +32,7 @@ export class TurnBudget {
   spend(sql: string, ms: number, isDeclined: boolean): void {
     this.#spentMs += ms;
     if (this.#spentMs < UNWATCHED_MS) return;
-    this.nextTurn ??= this.#renew();
+    this.nextTurn ??= this.#renewLater();
     const ownMs = isDeclined ? ms : Math.min(ms, APPLICATION_LIMITS.pauseMs);
     const excessMs = ownMs - APPLICATION_LIMITS.quickReadMs;
     this.#excessMs += excessMs;
@@ -40,10 +40,14 @@ export class TurnBudget {
       this.#excessMsBySql.set(sql, (this.#excessMsBySql.get(sql) ?? 0) + excessMs);
   }
 
-  async #renew(): Promise<void> {
-    // The first pause may end in this very iteration of the event loop, before any timer or socket was served.
-    await pause(this.#clock, 0);
-    await pause(this.#clock, 0);
+  /** Waits twice, since the first wait may end in this very iteration of the event loop, before any timer or socket. */
+  #renewLater(): Promise<void> {
+    const clock = this.#clock;
+    const waited = new Promise<void>((resolve) => clock.after(0, () => clock.after(0, resolve)));
+    return waited.then(() => this.#renew());
+  }
+
+  #renew(): void {
     this.nextTurn = undefined;
     this.#spentMs = 0;
     this.#excessMs = 0;

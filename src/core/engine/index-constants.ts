@@ -1,6 +1,6 @@
-import type { Value } from '../../../common/base/index.ts';
-import { foldCase, piecesOf, unquoted } from '../../../common/sql/index.ts';
-import { NestedQuery, type RawConnection } from '../nested-query.ts';
+import type { Value } from '../../common/base/index.ts';
+import { foldCase, piecesOf, unquoted } from '../../common/sql/index.ts';
+import { NestedQuery, type RawConnection, SqlError } from './nested-query.ts';
 
 /** Finds every partial index, and perhaps a few others. */
 const DEFINITIONS =
@@ -20,9 +20,14 @@ export class IndexConstants {
   /** True if a condition has a constant whose value only SQLite can tell. */
   #includesAll = false;
 
-  /** Reads the schema. Throws SqlError. */
-  constructor(connection: RawConnection) {
-    for (const definition of NestedQuery.texts(connection, DEFINITIONS)) this.#collect(definition);
+  /** Reads the schema. Throws QuorateError. */
+  constructor(connection: RawConnection & { errorOf(code: number): unknown }) {
+    try {
+      for (const definition of NestedQuery.texts(connection, DEFINITIONS))
+        this.#collect(definition);
+    } catch (error) {
+      throw error instanceof SqlError ? connection.errorOf(error.code) : error;
+    }
   }
 
   #collect(definition: string): void {
