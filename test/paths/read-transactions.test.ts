@@ -81,6 +81,19 @@ describe.for([0, 1])('in application %i', (at) => {
   });
 });
 
+test('if its database is deleted before the move, it can commit, but reads nothing else', async () => {
+  const db = stack.clients[0].database('deleted');
+  await stack.run(db.execute('create table counter (n)'));
+  const [ending, reading] = await stack.run(
+    Promise.all([db.transaction('read'), db.transaction('read')]),
+  );
+  await stack.run(Promise.all([read(ending), read(reading)]));
+  await stack.run(db.deleteDatabase());
+  await stack.run(stack.sleep(500));
+  await stack.run(ending.commit());
+  await expect(stack.run(read(reading))).rejects.toThrow('deleted or replaced');
+});
+
 test('a forgotten transaction ends at the time limit of the node', async () => {
   const tx = await stack.run(writer.transaction('read'));
   await stack.run(read(tx));

@@ -36,6 +36,8 @@ export class SnapshotStream implements LinkStream, Expiring {
   readonly #reads: Reads;
   readonly #deadlines: Deadlines;
   #moved: Promise<unknown> | undefined;
+  /** Until the node has the transaction, it can end here, even if the move has failed. */
+  #isAtNode = false;
 
   constructor(stream: LinkStream, begun: BegunSnapshot, reads: Reads, deadlines: Deadlines) {
     this.endpoint = stream.endpoint;
@@ -52,10 +54,11 @@ export class SnapshotStream implements LinkStream, Expiring {
   }
 
   async run(run: RunRequest, call: Call): Promise<RunResponse> {
-    if (this.#moved === undefined && !this.closed) {
-      const { index } = this.#begun;
+    if (!this.#isAtNode && !this.closed && isEnd(run)) {
       const { executedBy } = this.#reads;
-      if (isEnd(run)) return { index, executedBy, inTransaction: false, results: [NO_RESULT] };
+      return { index: this.#begun.index, executedBy, inTransaction: false, results: [NO_RESULT] };
+    }
+    if (this.#moved === undefined && !this.closed) {
       const answer = this.#reads.suits(run) && (await this.#reads.read(run, call, this.#begun));
       if (answer) return answer;
     }
@@ -64,7 +67,7 @@ export class SnapshotStream implements LinkStream, Expiring {
   }
 
   expire(): void {
-    // The next request reports a failure.
+    // The next query reports a failure.
     this.#move().catch(() => undefined);
   }
 
@@ -87,6 +90,7 @@ export class SnapshotStream implements LinkStream, Expiring {
     call.tenant = tenant;
     try {
       await this.#stream.run(request, call);
+      this.#isAtNode = true;
     } finally {
       call.finish();
       this.#release();
