@@ -8,6 +8,7 @@ import {
   type ValueGenerator,
 } from './entity-keys.ts';
 import { ExpoConnection } from './expo-connection.ts';
+import { keepRelationsLoadable, type RelationSource } from './lazy-relations.ts';
 import { RollbackGuard, type TransactionControl } from './rollback-guard.ts';
 
 /** The internals of TypeORM's driver for `expo-sqlite` that are wrapped. */
@@ -57,6 +58,7 @@ export function isolateTransactions<T extends { readonly driver: object }>(sourc
   };
   markGeneratedValues(driver);
   watchManagers(source as T & Managers);
+  keepRelationsLoadable(source as T & RelationSource);
   return source;
 }
 

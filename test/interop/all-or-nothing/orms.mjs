@@ -180,6 +180,19 @@ export const ORMS = {
         columns: { note: key, position: key, text },
         relations: { of: { type: 'many-to-one', target: 'note', joinColumn: { name: 'note' } } },
       },
+      {
+        name: 'lazyNote',
+        tableName: 'note',
+        columns: { id: key },
+        relations: {
+          owner: {
+            type: 'many-to-one',
+            target: 'account',
+            joinColumn: { name: 'account' },
+            lazy: true,
+          },
+        },
+      },
     ].map((options) => new EntitySchema(options));
     const db = url
       ? new DataSource({ type: 'postgres', url, entities })

@@ -42,6 +42,20 @@ export const COMPARED = {
     await db.manager.save('note', note);
   },
 
+  async 'lazy relations are loaded during and after the rollback'({ db }) {
+    await db.manager.save(
+      'note',
+      [1, 2].map((account) => ({ text: 'order', account })),
+    );
+    let notes;
+    const failing = db.transaction(async (manager) => {
+      notes = await manager.find('lazyNote', { order: { id: 'ASC' } });
+      await Promise.all([notes[0].owner, fail()]);
+    });
+    await rejects(failing, /out of stock/);
+    return [await notes[0].owner, await notes[1].owner];
+  },
+
   async 'the application uses its runner again'({ db }) {
     const runner = db.createQueryRunner();
     const { manager } = runner;
