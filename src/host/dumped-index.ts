@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { failureOf, must, SQLITE, type Value } from '../common/base/index.ts';
 import { fts5Option, quoteIdentifier, sameName } from '../common/sql/index.ts';
 import { InternalSql } from '../core/engine/index.ts';
@@ -21,8 +22,12 @@ export interface ExternalIndex {
 export class DumpedIndex {
   readonly #index: ExternalIndex;
   readonly #sql: InternalSql;
+  /** A table with a row for each occurrence of a word in the index. */
+  readonly #words: string;
   /** The columns of the content table, other than its key. */
   readonly columns: readonly string[];
+  /** The hash of the dumped words, once a comparison has rebuilt the index. */
+  #dumpedHash: string | undefined;
 
   /** `inserts` fill the shadow tables. */
   constructor(index: ExternalIndex, inserts: readonly string[]) {
@@ -49,10 +54,16 @@ export class DumpedIndex {
       writer.close();
     }
     this.#sql = new InternalSql(openScratch(pages));
-    this.#sql.connection.execute('begin');
+    this.#words = `temp.${quoteIdentifier(`${name}_words`)}`;
+    this.#sql.connection.execute(
+      `begin; create virtual table ${this.#words} using fts5vocab(main, ${quoteIdentifier(name)}, instance)`,
+    );
   }
 
-  /** Returns the rowids in the index, in ascending order. With `columnsize=0`, it lacks those of rows without a word. */
+  /**
+   * Returns the rowids in the index, in ascending order. With `columnsize=0`, it lacks those of rows without a word.
+   * Call this before `matches`.
+   */
   rowids(): Value[] {
     const { name, create } = this.#index;
     if (fts5Option(create, 'columnsize') !== '0') {
@@ -60,14 +71,10 @@ export class DumpedIndex {
         .rows(`select id from ${quoteIdentifier(`${name}_docsize`)} order by id`)
         .flat();
     }
-    const words = `temp.${quoteIdentifier(`${name}_words`)}`;
-    this.#sql.connection.execute(
-      `create virtual table ${words} using fts5vocab(main, ${quoteIdentifier(name)}, instance)`,
-    );
-    return this.#sql.rows(`select distinct doc from ${words} order by doc`).flat();
+    return this.#sql.rows(`select distinct doc from ${this.#words} order by doc`).flat();
   }
 
-  /** Whether the index is that of exactly these rows, each of which has a rowid and the values of `columns`. */
+  /** Whether the index has the words of exactly these rows, each of which has a rowid and the values of `columns`. */
   async matches(rows: AsyncIterable<readonly Value[]>): Promise<boolean> {
     const [index, content] = [this.#index.name, this.#index.content].map(quoteIdentifier);
     const insert = `replace into ${content} values (?${', ?'.repeat(this.columns.length)})`;
@@ -82,16 +89,38 @@ export class DumpedIndex {
     } finally {
       statement.release();
     }
-    try {
+    const isIntact = (): boolean => {
       this.#sql.rows(`insert into ${index} (${index}, rank) values ('integrity-check', 1)`);
       return true;
-    } catch (error) {
-      if (failureOf(error).rawCode === SQLITE.CORRUPT_VTAB) return false;
-      throw error;
-    }
+    };
+    // That check is faster, but it also fails if only the totals are off, as after a REPLACE has indexed a row again.
+    const hasSameWords = (): boolean => {
+      this.#dumpedHash ??= this.#hashOfWords();
+      this.#sql.rows(`insert into ${index} (${index}) values ('rebuild')`);
+      return this.#hashOfWords() === this.#dumpedHash;
+    };
+    return (
+      (this.#dumpedHash === undefined && falseIfCorrupt(isIntact)) || falseIfCorrupt(hasSameWords)
+    );
+  }
+
+  #hashOfWords(): string {
+    const hash = createHash('sha256');
+    const places = `select hex(term), group_concat(concat_ws(' ', doc, col, offset)) from ${this.#words} group by term`;
+    for (const row of this.#sql.rows(places)) hash.update(`${row.join()};`);
+    return hash.digest('hex');
   }
 
   close(): void {
     this.#sql.connection.close();
+  }
+}
+
+function falseIfCorrupt(check: () => boolean): boolean {
+  try {
+    return check();
+  } catch (error) {
+    if (failureOf(error).rawCode === SQLITE.CORRUPT_VTAB) return false;
+    throw error;
   }
 }

@@ -110,6 +110,18 @@ test('an index with other words than its table is refused, until the source has 
   });
 });
 
+test.each([
+  ['replaced', "REPLACE INTO post VALUES(1, 'apple', 0)"],
+  ['refilled', 'INSERT INTO search(rowid, body) SELECT id, body FROM post WHERE NOT draft'],
+  ['unindexed', "INSERT INTO search(search, rowid, body) VALUES('delete', 2, 'banana')"],
+])('an index with the right words and wrong totals loads: %s', async (name, change) => {
+  const { text } = await world.run(name, `${TABLES}${TRIGGER}${ROWS}${change};\n.dump`);
+  expect(await world.run(`${name}-copy`, text + searchIn('search'))).toEqual({
+    text: 'apple|1\n',
+    error: '',
+  });
+});
+
 test('drafts stay out of an index that a script fills, and out of its dump with --data-only', async () => {
   const published = { text: 'apple|1\n', error: '' };
   expect(
