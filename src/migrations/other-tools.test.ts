@@ -31,13 +31,22 @@ describe('comments beside markers', () => {
     expect(list.step('1_a')).toMatchObject({ sql: section });
   });
 
+  test.each(['-- rollback', '-- Down Migration (run by hand)'])(
+    '%j ends the up section if no marker does',
+    async (down) => {
+      const section = '-- migrate:up\ncreate table a (x);\n';
+      const list = await folder({ '1_a.sql': `${section}${down}\ndrop table a;\n` });
+      expect(list.step('1_a')).toMatchObject({ sql: section });
+    },
+  );
+
   test.each([
     ['new', 'deposit'],
     ['old', ''],
   ])('a template with the old reading migrates a tenant that is %s', async (age, names) => {
     const ran = '-- migrate:up\ncreate table kind (name);\n';
     const migrations = await folder({
-      '1_a.sql': `${ran}-- Down-payments\ninsert into kind values ('deposit');`,
+      '1_a.sql': `${ran}-- Down-payments\ninsert into kind values ('deposit');\n-- migrate:down`,
       '2_b.sql': 'create view names as select name from kind',
     });
     const [template, tenant] = [newTarget(), newTarget()];

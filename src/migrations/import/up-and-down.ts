@@ -55,14 +55,14 @@ export function withoutDownSection(source: string, text: string): UpSection {
 }
 
 /**
- * Beside a tool's markers, other comments mean nothing. A plain `-- Down` still counts in a file that lacks the tool's
- * marker for that section, since running its statements would undo the migration.
+ * Where the down section is clearly marked, other comments mean nothing. In any other file a comment such as `-- rollback`
+ * still begins that section, since running its statements would undo the migration.
  */
 function withoutRemarks(all: readonly Mark[]): readonly Mark[] {
   const has = (form: Mark['form'], way: Mark['way']): boolean =>
     all.some((each) => each.form === form && each.way === way);
   const isMarked =
-    has('tool', 'up') || has('tool', 'down') || (has('plain', 'up') && has('plain', 'down'));
+    has('tool', 'down') || (has('plain', 'down') && (has('tool', 'up') || has('plain', 'up')));
   if (!isMarked) return all;
   return all.filter(
     ({ form, way }) =>
