@@ -192,9 +192,9 @@ describe.for(Object.keys(SHOPS))('an order through %s', (orm) => {
         retryable: true,
       });
       const afterCommit = () => Promise.reject(error);
-      await expect(stack.run(retryTransaction(() => shop.order({ afterCommit })))).rejects.toBe(
-        error,
-      );
+      await expect(
+        stack.run(retryTransaction(() => shop.order({ afterCommit }))),
+      ).rejects.toMatchObject({ code: 'TX_ABORTED', outcome: 'unknown', retryable: false });
       expect(await sales()).toBe(1);
     },
   );
