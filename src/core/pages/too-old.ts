@@ -6,3 +6,10 @@ export const TOO_OLD: RequestFailure = failure(
   'the snapshot being read was discarded to free memory: retry, and keep reads short',
   { rawCode: SQLITE.ABORT, retryable: true },
 );
+
+/** The failure of a transaction whose version is gone when it moves to a reader (M36). */
+export const SNAPSHOT_GONE: RequestFailure = {
+  ...TOO_OLD,
+  message:
+    "the transaction's snapshot is gone, because its database was deleted or replaced, or memory was short: run the transaction again",
+};
