@@ -97,7 +97,9 @@ test.each([
     await eventually(
       'a backup',
       async () =>
-        (await quorateInProcess(['restore', '--list', shared.BACKUPS])).code === 0 || undefined,
+        (await quorateInProcess(['restore', '--list', shared.BACKUPS])).stdout.includes(
+          'log until',
+        ) || undefined,
     );
     await stop(old);
     await stop(await deploy('bad'));
