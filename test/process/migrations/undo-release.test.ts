@@ -94,13 +94,11 @@ test.each([
 
     if (layout === 'clients') await startNodes();
     const old = await deploy('old');
-    await eventually(
-      'a backup',
-      async () =>
-        (await quorateInProcess(['restore', '--list', shared.BACKUPS])).stdout.includes(
-          'log until',
-        ) || undefined,
-    );
+    await eventually('a complete backup', async () => {
+      const { stdout } = await quorateInProcess(['restore', '--list', '--json', shared.BACKUPS]);
+      const listed: { problem?: string }[] = JSON.parse(stdout);
+      return listed.find(({ problem }) => problem === undefined);
+    });
     await stop(old);
     await stop(await deploy('bad'));
     const refused = launch('old');
