@@ -306,8 +306,12 @@ export class Statement {
   }
 
   clearBindings(): void {
+    this.#clear(this.#pointer());
+  }
+
+  #clear(at: Pointer): void {
     if (this.#running) this.reset();
-    if (this.#kept === undefined) this.#exports.sqlite3_clear_bindings(this.#at);
+    if (this.#kept === undefined) this.#exports.sqlite3_clear_bindings(at);
     else this.#kept.clear();
   }
 
@@ -483,7 +487,7 @@ export class Statement {
   release(): void {
     this.bindContext(undefined);
     if (this.#at === 0) return;
-    this.clearBindings();
+    this.#clear(this.#at);
     this.#released(this);
   }
 
