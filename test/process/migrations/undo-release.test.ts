@@ -94,10 +94,13 @@ test.each([
 
     if (layout === 'clients') await startNodes();
     const old = await deploy('old');
-    await eventually('a complete backup', async () => {
+    await eventually('a complete backup from before the migration', async () => {
       const { stdout } = await quorateInProcess(['restore', '--list', '--json', shared.BACKUPS]);
-      const listed: { problem?: string }[] = JSON.parse(stdout);
-      return listed.find(({ problem }) => problem === undefined);
+      const listed: { time: string; problem?: string }[] = JSON.parse(stdout);
+      // The time of a backup is rounded up to a whole second.
+      return listed.find(
+        ({ time, problem }) => problem === undefined && Date.parse(time) < Date.now(),
+      );
     });
     await stop(old);
     await stop(await deploy('bad'));
@@ -112,7 +115,7 @@ test.each([
     expect(await typed(COPY).finish()).toMatchObject({ code: 0 });
     await expect
       .poll(() => typed(RESTORE, { AT }).finish(), { interval: 3_000, timeout: 90_000 })
-      .toMatchObject({ code: 0 });
+      .toMatchObject({ code: 0, stderr: expect.stringContaining('to undo') });
     await stop(nodes);
     const previous = await deploy('previous');
 
