@@ -1,8 +1,20 @@
 import { must, QuorateError } from '../../common/base/index.ts';
 import type { RestoreTarget } from '../storage/catalogue.ts';
 import { cutByCommitTime } from './commit-time-cut.ts';
-import { type LoggedBackup, type LogPoint, runsAfter, timeOfEntry } from './read-log.ts';
-import { UNDATED_BACKUP_NOTE, UNDATED_NOTE, undatedLogPoint } from './undated-log-point.ts';
+import {
+  isoOf,
+  type LoggedBackup,
+  type LogPoint,
+  latestDate,
+  runsAfter,
+  timeOfEntry,
+} from './read-log.ts';
+import {
+  MAY_BE_LATER,
+  UNDATED_BACKUP_NOTE,
+  UNDATED_NOTE,
+  undatedLogPoint,
+} from './undated-log-point.ts';
 
 /** Where a restore stops, and what the user should know about that choice. */
 export interface LogStop extends LogPoint {
@@ -34,7 +46,13 @@ export async function logPointAt(
   const notes = note === undefined ? [] : [note];
   if (hasUndated) notes.push(UNDATED_NOTE);
   else if (!isExact && manifest.commitMs === undefined) notes.push(UNDATED_BACKUP_NOTE);
+  else if (at > latestDate(backup)) notes.push(endsEarlierNote(backup));
   return { ...stop, notes };
+}
+
+/** An archive in which all dates are from a slow clock looks just like one that ends before the requested time. */
+function endsEarlierNote(backup: LoggedBackup): string {
+  return `the archived log ends before the requested time, at ${isoOf(latestDate(backup))} by the cluster's clock. ${MAY_BE_LATER}`;
 }
 
 async function pointOfEntry(backup: LoggedBackup, index: number): Promise<LogPoint> {

@@ -108,6 +108,11 @@ export async function lastKnownTime(backup: LoggedBackup, stop: LogPoint): Promi
   return manifest.time;
 }
 
+/** Returns the latest date of a backup and its log files. */
+export function latestDate({ manifest, chain }: LoggedBackup): number {
+  return chain.reduce((latest, { time }) => Math.max(latest, time), manifest.time);
+}
+
 /** Refuses to end among writes that a clock has dated before earlier ones, since they may be from after `at`. */
 export async function checkNotSetBack(
   backup: LoggedBackup,

@@ -16,7 +16,7 @@ import { MANIFEST } from '../storage/manifest.ts';
 import { temporaryFailure } from '../storage/temporary-directory.ts';
 import type { ChosenSource } from './choose-cluster.ts';
 import { fillNewDirectory } from './new-directory.ts';
-import { isoOf, type LoggedBackup, optionsFor } from './read-log.ts';
+import { isoOf, type LoggedBackup, latestDate, optionsFor } from './read-log.ts';
 import { restoreDatabases } from './restore-databases.ts';
 import { findRestorePoint, type RestorePoint } from './restore-point.ts';
 import { rollForward } from './roll-forward.ts';
@@ -195,8 +195,9 @@ function fileFailure(error: unknown, temporary: string): unknown {
 }
 
 /** A log that ends before `at` may lack writes: it is some seconds behind, or much more while it cannot be copied. */
-function checkReached({ manifest, chain, isAbandoned }: LoggedBackup, at: number): void {
-  const end = chain.reduce((latest, { time }) => Math.max(latest, time), manifest.time);
+function checkReached(backup: LoggedBackup, at: number): void {
+  const { manifest, chain, isAbandoned } = backup;
+  const end = latestDate(backup);
   // A backup made with `--backup-log off` never gets a log, and a note says so.
   if (at <= end || manifest.logAfter === undefined) return;
   const [last, wanted] = [end, at].map(isoOf);

@@ -17,7 +17,7 @@ import {
 // Only for log format 1, whose entries have no commit time: archives of releases up to 0.1.0, and clusters that are
 // on that format. Such entries are dated by the member that archived them.
 
-const MAY_BE_LATER =
+export const MAY_BE_LATER =
   'If that clock was behind, the restore may contain writes from after the requested time';
 
 export const UNDATED_BACKUP_NOTE: string = `this backup records no commit time, so it was selected by the clock of the member that took it. ${MAY_BE_LATER}`;
