@@ -262,4 +262,10 @@ export const backups = [
     ],
     directed: [SIMULATED, 'all dates are from a slow clock'],
   },
+  {
+    name: 'backups-end-before-the-time-without-a-note',
+    rule: 'WHEN',
+    patches: [['backups/restore/log-point.ts', 'at > latestDate(backup)', 'at < 0']],
+    directed: [SIMULATED, 'commit times begin under a slow clock'],
+  },
 ];
