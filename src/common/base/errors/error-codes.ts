@@ -35,8 +35,8 @@ export type KnownErrorCode =
   | 'TIMEOUT'
   // The replica lags by more than `maxStaleness`, or the node is a spare. **Retry**, or use another consistency level.
   | 'TOO_STALE'
-  // The node discarded the version of the data that you were reading in order to free memory, the database was deleted or replaced, or the call stack
-  // overflowed inside `db.local.snapshot`. **Retry** with shorter reads.
+  // The node discarded the version of the data that you were reading in order to free memory, the database was deleted
+  // or replaced, or the call stack overflowed inside `db.local.snapshot`. **Retry** with shorter reads.
   | 'SNAPSHOT_TOO_OLD'
   // Too many requests are waiting, or the node's process is short of file descriptors, threads or memory. **Retry**
   // later, with fewer concurrent requests.
