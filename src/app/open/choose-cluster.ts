@@ -7,6 +7,7 @@ import {
   NODE_ONLY,
   variablesOf,
 } from '../variables/cluster-variables.ts';
+import { refuseDataInBuild } from './build-output.ts';
 import { openConfiguredClient } from './configured-client.ts';
 import { startConfiguredNode } from './configured-node.ts';
 import { openDevelopmentCluster } from './development-cluster.ts';
@@ -49,6 +50,7 @@ async function openConfigured(environment: Environment): Promise<ProcessCluster>
       `QUORATE_PEERS is not set, so each instance would have its own data. List the addresses of all nodes in it. If this is the only one, set QUORATE_PEERS=${node.address}`,
     );
   }
+  refuseDataInBuild(variables);
   const started = await startConfiguredNode(node, variables);
   if (started !== undefined) return clusterOfMember(started);
   const ofNode = NODE_ONLY.filter((name) => name in variables).join(' ');

@@ -12,6 +12,7 @@ import { createClient } from '../../../dist/adapters/libsql/index.js';
 import { PrismaQuorate } from '../../../dist/adapters/prisma/index.js';
 import { schemaAccess } from '../../../dist/client/index.js';
 import { type Database, openDatabase } from '../../../dist/index.js';
+import { freePort } from '../../../test/support/processes/processes.ts';
 import { directoryForFile, directoryForTest } from '../../../test/support/temporary-directory.ts';
 
 const migrations = join(directoryForFile('open'), 'migrations');
@@ -76,6 +77,30 @@ test.for([undefined, 'production', 'staging'])(
     );
   },
 );
+
+test('data and backups may lie beside a build of Next.js, but not inside it', async () => {
+  const project = directoryForTest('project');
+  const inside = join(project, '.next/standalone');
+  mkdirSync(inside, { recursive: true });
+  for (const file of ['BUILD_ID', 'required-server-files.json'])
+    writeFileSync(join(project, '.next', file), '');
+  const address = `127.0.0.1:${await freePort()}`;
+  const beside = {
+    QUORATE_ADDRESS: address,
+    QUORATE_PEERS: address,
+    QUORATE_DIR: join(project, 'data'),
+    QUORATE_BACKUP_EVERY: '1h',
+    QUORATE_BACKUP_TO: join(project, 'backups'),
+  };
+  for (const name of ['QUORATE_DIR', 'QUORATE_BACKUP_TO']) {
+    setVariables({ ...beside, [name]: join(inside, 'files') });
+    await expect(openDatabase(SHOP)).rejects.toThrow(`Set ${name} to an absolute path outside`);
+  }
+  expect(readdirSync(inside)).toEqual([]);
+  setVariables(beside);
+  await using shop = await openDatabase(SHOP);
+  expect(await shop.execute(ADD)).toMatchObject({ rowsAffected: 1 });
+});
 
 test.for(['QUORATE_DIR', 'QUORATE_ADDRESS', 'QUORATE_PEERS'])(
   'a member without %s is refused, even in development',
