@@ -52,7 +52,7 @@ export class BackupMember {
   }
 
   /** Does what a graceful stop does for the backups, and resolves to its warnings. The caller then ends the process. */
-  async closeBackups(): Promise<readonly string[]> {
+  async close(): Promise<readonly string[]> {
     const { task, finalContext } = must(this.#running);
     const warnings: string[] = [];
     await task.close();
@@ -61,6 +61,8 @@ export class BackupMember {
       log: (_, message) => warnings.push(message),
     });
     await finish();
+    // Unlike a kill, this waits until the node has recorded its last upload.
+    await must(this.machine.node).stop();
     return warnings;
   }
 

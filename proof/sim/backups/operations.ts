@@ -65,7 +65,7 @@ export async function stopGracefully(
   const warnings: string[] = [];
   for (const member of members) {
     if (member.machine.node !== undefined)
-      warnings.push(...(await world.drive(member.closeBackups(), STOP_MS, 'a graceful stop')));
+      warnings.push(...(await world.drive(member.close(), STOP_MS, 'a graceful stop')));
     member.machine.stop(false);
   }
   await promises.check(members);
