@@ -1,6 +1,6 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -91,9 +91,21 @@ const tlsIn = (secrets: string) => [
   `${secrets}/ca.crt`,
 ];
 
-it('the nodes of the compose file form a cluster, and are ready', async () => {
+/** Runs a health check of Compose with only Node on its PATH, since the image has neither wget nor curl. */
+function healthCheckExitCode(
+  [form, program, ...args]: readonly string[],
+  http: string,
+): number | null {
+  expect(form).toBe('CMD');
+  const bin = mkdtempSync(join(root, 'bin-'));
+  symlinkSync(process.execPath, join(bin, 'node'));
+  const local = args.map((arg) => arg.replace('127.0.0.1:8080', http));
+  return spawnSync(program, local, { env: { PATH: bin }, timeout: 30_000 }).status;
+}
+
+it('the nodes of the compose file form a cluster, and pass their health check', async () => {
   const { services } = parse(example('compose/compose.yaml'), { merge: true }) as {
-    services: Record<string, { command: string; image?: string }>;
+    services: Record<string, { command: string; image?: string; healthcheck: { test: string[] } }>;
   };
   // Parallel builds of one tag fail.
   expect(Object.values(services).flatMap(({ image }) => image ?? [])).toEqual([]);
@@ -102,10 +114,13 @@ it('the nodes of the compose file form a cluster, and are ready', async () => {
   );
   const secrets = secretsOf('compose/README.md');
   const paths = { '/run/secrets': `${secrets}/secrets`, '/backups': secrets };
-  for (const http of (await startCluster(new Map(commands), paths)).ports) {
-    const ready = async () => (await fetch(`http://${http}/readyz`)).status;
-    await expect.poll(ready, { timeout: 20_000 }).toBe(200);
+  const { ports } = await startCluster(new Map(commands), paths);
+  for (const [i, { healthcheck }] of Object.values(services).entries()) {
+    const exitCode = () => healthCheckExitCode(healthcheck.test, ports[i]);
+    await expect.poll(exitCode, { timeout: 20_000 }).toBe(0);
   }
+  // An HTTP error must fail the check too.
+  expect(healthCheckExitCode(services.n1.healthcheck.test, `${ports[0]}/missing`)).toBe(1);
 });
 
 it('the pods of Kubernetes form a cluster with certificates, answer the probes, and rotate the certificate', async () => {
