@@ -16,14 +16,16 @@ issued() { # NAME ALTERNATIVE-NAMES [OPTIONS]: one that the authority has issued
   openssl req "${ec[@]}" -keyout "$1.key" -subj "/CN=$1" -addext "subjectAltName=$2" "${@:3}" |
     openssl x509 -req -CA authority.crt -CAkey authority.key -days 36500 -copy_extensions copy -out "$1.crt"
 }
-dated() { # NAME FROM TO: one that has signed itself and is valid between two days
+dated() { # NAME FROM TO [ORIGINAL]: one that has signed itself and is valid between two days, with ORIGINAL's key and subject
   local temporary
   temporary=$(mktemp -d)
   touch "$temporary/index"
   printf '%s\n' '[ca]' 'default_ca=own' '[own]' "database=$temporary/index" "new_certs_dir=$temporary" 'policy=any' \
     'default_md=sha256' 'rand_serial=yes' '[any]' 'commonName=supplied' >"$temporary/settings"
-  openssl req "${ec[@]}" -keyout "$1.key" -subj "/CN=$1" -out "$temporary/request"
-  openssl ca -batch -notext -selfsign -config "$temporary/settings" -keyfile "$1.key" -in "$temporary/request" \
+  local original=${4:-$1} key=("${ec[@]}" -keyout "$1.key")
+  [[ $original == "$1" ]] || key=(-new -key "$original.key")
+  openssl req "${key[@]}" -subj "/CN=$original" -out "$temporary/request"
+  openssl ca -batch -notext -selfsign -config "$temporary/settings" -keyfile "$original.key" -in "$temporary/request" \
     -startdate "${2}000000Z" -enddate "${3}000000Z" -out "$1.crt"
   rm -r "$temporary"
 }
@@ -41,5 +43,12 @@ limited limited
 openssl pkey -in shared.key -aes256 -passout pass:secret -out locked.key
 dated ended 20200101 20200201
 dated early 21200101 21200201
-rm -f authority.key authority.srl
+own renewed-ca
+dated renewed-ca-ended 20200101 20200201 renewed-ca
+dated renewed-ca-early 21200101 21400101 renewed-ca
+openssl req "${ec[@]}" -keyout of-renewed-ca.key -subj /CN=of-renewed-ca -addext subjectAltName=IP:127.0.0.1 |
+  openssl x509 -req -CA renewed-ca.crt -CAkey renewed-ca.key -days 36000 -copy_extensions copy -out of-renewed-ca.crt
+cp shared.key same-key.key
+openssl req -x509 -key same-key.key -days 36500 -out same-key.crt -subj /CN=shared -addext subjectAltName=DNS:shared
+rm -f authority.key renewed-ca.key ./*.srl
 chmod 644 ./*.key

@@ -1,3 +1,4 @@
+import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { afterEach, expect, test } from 'vitest';
 import { type Network, utf8 } from '../../base/index.ts';
@@ -86,4 +87,33 @@ test.each([
   [tls('stranger', 'shared'), 'is not trusted by tls.ca'],
 ])('credentials that would cut the node off are refused: %#', (options, message) => {
   expect(() => new LiveCredentials(tls('shared')).check(options)).toThrow(message);
+});
+
+test.each([
+  [['renewed-ca-ended', 'renewed-ca'], true],
+  [['renewed-ca', 'renewed-ca-ended'], true],
+  [['renewed-ca-early', 'renewed-ca'], true],
+  [['renewed-ca-ended'], false],
+  [['renewed-ca-early'], false],
+])(
+  'with the CAs %j, a certificate is loaded only if OpenSSL accepts it',
+  async (trusted, isValid) => {
+    const live = new LiveCredentials(tls('of-renewed-ca', 'renewed-ca'));
+    const own = file('of-renewed-ca.crt');
+    // A full chain ends with the CA's certificate, but OpenSSL judges by the trusted one.
+    for (const appended of ['', file('renewed-ca.crt'), file('renewed-ca-ended.crt')]) {
+      const next = { ...tls('of-renewed-ca', ...trusted), cert: own + appended };
+      const works = await connect(openNetwork(next), await echoServer(next));
+      expect(await works()).toBe(isValid);
+      if (isValid)
+        expect(live.check(next).validTo).toBe(Date.parse(new X509Certificate(own).validTo));
+      else expect(() => live.check(next)).toThrow(/expired at|not valid before/);
+    }
+  },
+);
+
+test('a key of another type than the certificate is not loaded', () => {
+  const key = generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' });
+  const live = new LiveCredentials(tls('shared'));
+  expect(() => live.check({ ...tls('shared'), key })).toThrow('is the key of tls.cert');
 });

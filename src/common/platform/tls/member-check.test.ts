@@ -74,3 +74,16 @@ test('an ordinary renewal contacts no peer, so that a silent one cannot delay it
   await check('node', 'node', [peer.address]);
   expect(connections).toBe(0);
 });
+
+test('a self-signed certificate that was renewed with its old key is refused with a remedy that works', async () => {
+  const peers = [await peerWith('shared shared')];
+  await expect(check('shared shared same-key', 'same-key shared same-key', peers)).rejects.toThrow(
+    /self.signed certificate.*a new key and another subject$/,
+  );
+  await check('shared shared stranger', 'stranger shared stranger', peers);
+});
+
+test("any other failed handshake is reported with OpenSSL's reason alone", async () => {
+  const peers = [await peerWith('shared shared')];
+  await expect(check('shared shared', 'ended ended', peers)).rejects.toThrow(/has expired\)$/);
+});
