@@ -27,7 +27,10 @@ function judged(roles: readonly Role[], stateOf: (id: bigint) => Partial<NodeSta
 test.each([
   [['voter', 'voter'], 'is one of only two voters'],
   [['voter', 'voter', 'spare'], 'is not a voter yet'],
-  [['voter', 'stand-by', 'stand-by'], 'is not a voter yet'],
+  [
+    ['voter', 'stand-by', 'stand-by'],
+    'is not a voter yet: it will be promoted once it and a second',
+  ],
   [['voter', 'spare'], 'has no data yet'],
   [['voter', 'voter', 'voter', 'spare'], 'has no data yet'],
 ] as const)('%j is not OK while the leader has roles to assign', (roles, problem) => {

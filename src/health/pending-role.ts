@@ -28,7 +28,8 @@ export function pendingRoleProblem(
   const count = (each: Role): number => members.filter((member) => member.role === each).length;
   const wait = 'Wait before you stop another node';
   if (members.length >= 3 && role !== 'voter' && count('voter') < wanted.voters) {
-    return `is not a voter yet: it will be promoted once it has copied all the data. ${wait}`;
+    const who = count('voter') === 1 ? 'it and a second running member have' : 'it has';
+    return `is not a voter yet: it will be promoted once ${who} copied all the data. ${wait}`;
   }
   if (role === 'spare' && (members.length < 3 || count('stand-by') < wanted.standbys)) {
     return `has no data yet: it is about to become a stand-by. ${wait}`;

@@ -43,6 +43,19 @@ describe('adjustment (roles-and-app.md §3.2)', () => {
     expect(handoverRole(unhealthy('VVVS'), 1n)).toBe(undefined);
   });
 
+  test.each([0, 3])(
+    'a lone voter waits for two candidates, with %i stand-bys wanted',
+    (standBys) => {
+      const next = (all: MemberState[]) => adjustRoles(all, 1n, { voters: 3, standBys });
+      expect(next(members('VsP'))).toEqual({ role: 'stand-by', candidates: [3n] });
+      expect(next(members('VsS', '123'))).toBe(undefined);
+      const oneUnhealthy = members('VSS').map((each) => ({ ...each, isUnhealthy: each.id === 2n }));
+      expect(next(oneUnhealthy)).toBe(undefined);
+      expect(next(members('VsSP'))).toEqual({ role: 'voter', candidates: [3n, 4n] });
+      expect(next(members('VsVP'))).toEqual({ role: 'voter', candidates: [4n] });
+    },
+  );
+
   test('rule 3: a failure domain without a voter gets one', () => {
     expect(adjustRoles(members('VVVS', '1122'), 1n, TARGETS)).toBe(undefined);
     const change = adjustRoles(members('VVVSP', '11122'), 1n, TARGETS);

@@ -2,6 +2,8 @@ import type { Member, NodeId, Role } from '../../common/base/index.ts';
 
 export interface MemberState extends Member {
   readonly online: boolean;
+  /** True if the member does not answer. It may still count as online, in case it is only restarting. */
+  readonly isSilent?: boolean;
   /** True if the member answers, but makes no progress. It is not promoted. */
   readonly isUnhealthy?: boolean;
   readonly failureDomain: bigint;
@@ -39,6 +41,13 @@ export function adjustRoles(
     // Below three members, go-dqlite demotes the others to spares. Stand-bys get the log, so they keep a second copy.
     const others = [...voters, ...lostVoters].filter((member) => member.id !== leader);
     return change('stand-by', [...others, ...spares]);
+  }
+  if (voters.length + lostVoters.length === 1) {
+    // Two voters stop when either of them does, so a lone voter waits until there can be three.
+    const answering = [...standBys, ...spares].filter(({ isSilent }) => !isSilent);
+    const candidates = byPreference(answering, domains(voters));
+    if (candidates.length >= 2) return change('voter', candidates);
+    return change('stand-by', byPreference(spares, domains(standBys)));
   }
   const spread = spreadVoters(members, voters, [...standBys, ...spares]);
   if (spread !== undefined) return spread;
