@@ -155,3 +155,20 @@ test('feeds end on their signal while there is no leader', async () => {
     await expect(feed.next()).rejects.toHaveProperty('code', 'ABORTED');
   }
 });
+
+test('a lone voter keeps its majority when two nodes join and close in turn', async () => {
+  const stable = await start({});
+  await stable.ready();
+  const roles = async () => (await stable.cluster.members()).map(({ role }) => role);
+  const expected = ['voter'];
+  // The second one joins while the first still keeps its role, as if it were restarting.
+  for (let i = 0; i < 2; i++) {
+    const instance = await start({ join: [stable.address] });
+    await instance.ready();
+    expected.push('stand-by');
+    await expect.poll(roles, SOON).toEqual(expected);
+    await instance.close();
+  }
+  await stable.database('shop').execute('create table price (cents)');
+  expect(await roles()).toEqual(expected);
+});

@@ -226,7 +226,7 @@ export class RoleManager {
     this.#lostAt.set(id, lostAt);
     // Keep probing until the member is back, so that this time is not held against it at its next failure.
     this.#stableUntil = 0;
-    return { ...state, online: now - lostAt < OFFLINE_MS && role !== 'spare' };
+    return { ...state, isSilent: !online, online: now - lostAt < OFFLINE_MS && role !== 'spare' };
   }
 
   #unlessStopped<T>(promise: Promise<T>): Promise<T | undefined> {
