@@ -15,6 +15,8 @@ const RENEW_SHARE = 1 / 2;
 const RETRY_MS = 20;
 /** A lease is renewed for this long after the last read that asked for it, in ms. */
 const KEEP_MS = 1_000;
+/** A lease counts as denied once it has been wanted for this long without a grant, in ms. */
+const DENIED_MS = 500;
 
 const REFUSAL: ConfirmResponse = { term: term(0), commit: logIndex(0), promiseMs: 0 };
 
@@ -33,6 +35,10 @@ export class ReadLease {
   /** Until this time, the leader may hold back commits for this node. */
   #awaitedUntil = Number.NEGATIVE_INFINITY;
   #isReleased = false;
+  /** The time of the last grant, or since which the lease is wanted if that is later. */
+  #waitingSince = 0;
+  /** When a lease last counted as denied; undefined = not since the last grant. Only this class changes it. */
+  deniedAt: number | undefined;
 
   constructor(node: ReadStateNode) {
     const { options } = node;
@@ -104,6 +110,7 @@ export class ReadLease {
   #begin(): void {
     if (this.#node.stopping || this.#isReleased) return;
     this.#readAt = this.#node.options.clock.now();
+    this.#waitingSince = this.#readAt;
     this.#renewAfter(0);
   }
 
@@ -123,6 +130,7 @@ export class ReadLease {
       this.#timer = undefined;
       return;
     }
+    if (askedAt - this.#waitingSince >= DENIED_MS) this.deniedAt = askedAt;
     const { quorum } = this.#shared.read();
     this.#renewAfter(quorum === undefined ? KEEP_MS / 4 : RETRY_MS);
     if (quorum?.isLeader === false) this.#awaitedUntil = askedAt + PROMISE_MS;
@@ -132,6 +140,8 @@ export class ReadLease {
       const now = clock.now();
       const overMs = Math.max(now - askedAt, clock.wallMs() - askedAtWallMs);
       const leaseMs = answer.promiseMs * USED_SHARE;
+      this.#waitingSince = now;
+      this.deniedAt = undefined;
       consensus.step({
         kind: 'lease-granted',
         until: now + leaseMs - overMs,
