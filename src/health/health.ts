@@ -15,6 +15,7 @@ import { missingEvidenceWarnings } from './evidence-up-to-build-6.ts';
 import { type DowngradeProgress, downgradeProgress } from './log-downgrade.ts';
 import { lagOf } from './member-facts.ts';
 import { contradictionProblems, mismatchWarnings } from './mismatches.ts';
+import { leaseWarnings } from './missing-leases.ts';
 import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 import { replacementFlags } from './replacement.ts';
 import {
@@ -93,6 +94,7 @@ export function assessCluster({ members, answers }: ClusterReplies): ClusterHeal
     ...encryptionWarnings(known),
     ...backupWarnings(states, context.lastBackup),
     ...mismatchWarnings(context.states),
+    ...leaseWarnings(context.states),
   ];
   const logDowngrade = downgradeProgress(known, states);
   return { ...verdict, ok, members: all, backup, logDowngrade, warnings };

@@ -81,3 +81,11 @@ test('a node that others name as their leader is none if it says so itself', () 
   expect(verdict).toMatchObject({ reads: false, writes: false });
   expect(verdict.summary).toMatch(/^NO LEADER/);
 });
+
+test('lease reads without a lease are a warning, and the cluster stays OK', () => {
+  const slow = { noLeaseReason: 'the reason' };
+  expect(assessed({}, slow, slow)).toMatchObject({
+    ok: true,
+    warnings: [expect.stringMatching(/127.0.0.1:9002, 127.0.0.1:9003 get no lease.*the reason$/)],
+  });
+});

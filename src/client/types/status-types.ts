@@ -68,6 +68,8 @@ export interface NodeStatusReport {
   readonly health?: HealthEvidence | undefined;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */
   readonly unreachableVoters?: readonly NodeId[] | undefined;
+  /** Why the node's recent `lease` reads got no lease, and so cost as much as `linearizable` ones. */
+  readonly noLeaseReason?: string | undefined;
   /** On the leader: the transactions that have kept other writes waiting for several seconds. */
   readonly blockers?: readonly ActivityEntry[] | undefined;
   /** On the leader: the databases whose writes wait for several seconds, or time out, behind many holders in turn. */

@@ -37,7 +37,10 @@ export interface Presence {
 export interface KnownMember {
   readonly id: string;
   readonly address: string;
-  /** What the member runs. 'silent': reachable but does not say, like old C dqlite. 'unknown': was never reached. */
+  /**
+   * What the member runs. 'silent': reachable but does not say, like old C dqlite.
+   * 'unknown': not reached, nor known to the others as Quorate.
+   */
   readonly make: 'quorate' | 'c' | 'silent' | 'unknown';
   /** Whether the member serves older code the old names of renamed tables and columns. Older leaders do not say. */
   readonly oldNames?: boolean | undefined;

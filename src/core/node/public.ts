@@ -83,6 +83,8 @@ export interface NodeStatus extends ProgramReport {
   readonly health: HealthEvidence;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */
   readonly unreachableVoters?: readonly NodeId[] | undefined;
+  /** Why the node's recent `lease` reads got no lease, and so cost as much as `linearizable` ones. */
+  readonly noLeaseReason?: string | undefined;
   /** @internal The capability bits of each other member whose software this node knows, by id. C dqlite has none. */
   readonly memberAbilities?: Readonly<Record<string, number>> | undefined;
   /** On the leader: the transactions that have kept other writes waiting for several seconds. */

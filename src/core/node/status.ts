@@ -5,6 +5,7 @@ import type { Raft } from '../raft/index.ts';
 import type { NodeStatus, ProgramReport } from './contract.ts';
 import type { HealthMonitor } from './health/health-monitor.ts';
 import type { NodeParts } from './node-parts.ts';
+import { noLeaseReason } from './reads/no-lease-reason.ts';
 
 /** Returns the status of a node. `program` and `profile` come from the application that runs the node. */
 export function nodeStatus(
@@ -43,6 +44,7 @@ export function nodeStatus(
     commitAheadMs: parts.logFormat.aheadMs,
     health: parts.health.own(),
     unreachableVoters: parts.voterReach.unreachable(),
+    noLeaseReason: noLeaseReason(parts),
     memberAbilities: parts.otherMembers.abilities,
     blockers: parts.router.context.activity.blockers(),
     longQueues: parts.router.context.activity.longQueues(),

@@ -116,6 +116,7 @@ export const STATUS_FIELDS = {
   ),
   commitAheadMs: optional(count),
   unreachableVoters: optional(listOf(id)),
+  noLeaseReason: optional(text()),
   blockers: optional(ACTIVITY_ENTRIES),
   longQueues: optional(
     listOf(

@@ -113,7 +113,7 @@ export class LogFormat {
     const { members, otherMembers, options } = this.#node;
     return members.every(({ id, role }) => {
       const isJoining = role === 'spare' && !otherMembers.isKnown(id);
-      return id === options.id || isJoining || otherMembers.can(id, READS_FORMAT_2);
+      return id === options.id || isJoining || otherMembers.countsAsAble(id, READS_FORMAT_2);
     });
   }
 

@@ -135,6 +135,42 @@ function who(id: bigint, abilities: bigint): Uint8Array {
   });
 }
 
+describe('a member that only the others have reached', () => {
+  /** Members 2 and 3 report these abilities of member 4, which is down. */
+  async function reportedAs(...reports: readonly number[]): Promise<World> {
+    const world = new World(800);
+    for (const [i, id] of [2n, 3n].entries()) {
+      const json = JSON.stringify({ memberAbilities: { 4: reports[i] } });
+      const status = encodeExtensionResponse({ type: 'status', request: 1, json });
+      await world.node(id, Uint8Array.of(...hello(id), ...who(id, 7n), ...status));
+    }
+    world.otherMembers.configured([1n, 2n, 3n, 4n].map(member));
+    world.otherMembers.follow(1n);
+    await world.run(100);
+    return world;
+  }
+
+  it('allows the features on which all reports agree, but is sent nothing that needs them (M32)', async () => {
+    const { otherMembers } = await reportedAs(7, 3);
+    expect([otherMembers.allCan(3n), otherMembers.allCan(4n)]).toEqual([true, false]);
+    expect(otherMembers.programs[3]).toMatchObject({ make: 'quorate', abilities: 3n });
+    expect([otherMembers.can(4n, 1n), otherMembers.isKnown(4n)]).toEqual([false, false]);
+  });
+
+  it('allows none if one report says that it may be a C node', async () => {
+    const { otherMembers } = await reportedAs(7, 0);
+    expect([otherMembers.allQuorate, otherMembers.allCan(1n)]).toEqual([false, false]);
+    expect(otherMembers.programs[3]).toMatchObject({ make: 'unknown', presumed: 0n });
+  });
+
+  it('is judged by its own answer when it returns with an older release', async () => {
+    const world = await reportedAs(7, 7);
+    await world.node(4n, Uint8Array.of(...hello(4n), ...who(4n, 1n)));
+    await world.run(1_000);
+    expect([world.otherMembers.allCan(1n), world.otherMembers.allCan(2n)]).toEqual([true, false]);
+  });
+});
+
 describe('the abilities of the members', () => {
   it('are asked for again soon if only the first half of the answer has come in time', async () => {
     const world = new World(800);

@@ -82,14 +82,20 @@ export class OtherMembers {
 
   /** Whether all other members are known to be Quorate nodes, and so can delete a database (S11). */
   get allQuorate(): boolean {
-    return this.#others.every(({ known }) => known.make === 'quorate');
+    return this.#others.every(({ known }) => withReports(known).make === 'quorate');
   }
 
-  /** Whether all other members, of any role, have reported this ability. Reliable only on a leader. */
+  /** Whether all other members, of any role, count as having this ability. Reliable only on a leader. */
   allCan(ability: bigint): boolean {
-    return this.#others.every(({ member }) => this.can(member.id, ability));
+    return this.#others.every(({ member }) => this.countsAsAble(member.id, ability));
   }
 
+  /** Whether the member has reported this ability to this node or, if this node has never reached it, to the others. */
+  countsAsAble(id: NodeId, ability: bigint): boolean {
+    return (withReports(this.last(id)).abilities & ability) === ability;
+  }
+
+  /** Whether the member has reported this ability to this node. Only that decides what may be sent to it (M32). */
   can(id: NodeId, ability: bigint): boolean {
     return ((this.last(id)?.abilities ?? 0n) & ability) === ability;
   }
@@ -117,11 +123,12 @@ export class OtherMembers {
   get programs(): readonly MemberSoftware[] {
     return this.#members.map(({ id, address, role }) => {
       const isSelf = id === this.#node.options.id;
+      const { make, abilities } = withReports(this.last(id));
       return {
         id: `${id}`,
         address,
-        make: isSelf ? 'quorate' : (this.last(id)?.make ?? 'unknown'),
-        abilities: isSelf ? this.#node.logFormat.abilities : (this.last(id)?.abilities ?? 0n),
+        make: isSelf ? 'quorate' : make,
+        abilities: isSelf ? this.#node.logFormat.abilities : abilities,
         wasQuorate: this.last(id)?.wasQuorate,
         // A spare gets no entries and cannot lead, so until somebody reaches it, it is like a node that has not joined.
         presumed: this.last(id)?.reported ?? (role === 'spare' ? ABILITIES : 0n),
@@ -185,8 +192,8 @@ export class OtherMembers {
     const after = this.#at(address)?.known.abilities ?? 0n;
     const isLess = before !== undefined && (before.abilities & after) !== before.abilities;
     // Ask again if the member seems to have lost features: its answer may be incomplete, or it may now be C dqlite.
-    const isNewlySilent = answer.kind === 'silent' && before?.make === 'quorate';
-    if (isLess || (isNewlySilent && before.silences === 0)) this.askInBackground(address);
+    const isNewlySilent = answer.kind === 'silent' && withReports(before).make === 'quorate';
+    if (isLess || (isNewlySilent && before?.silences === 0)) this.askInBackground(address);
     return isLess;
   }
 
@@ -325,6 +332,14 @@ export class OtherMembers {
 function rememberedMember(abilities: bigint): KnownMember {
   const make = abilities === 0n ? 'unknown' : 'quorate';
   return { make, abilities, who: undefined, isCertain: false, silences: 0 };
+}
+
+/**
+ * Returns the record by which the cluster's features are switched on. The reports of the others count as much as this
+ * node's own memory would: any of them would act on its report if it were the leader.
+ */
+function withReports(known: KnownMember = rememberedMember(0n)): KnownMember {
+  return known.reported === undefined ? known : rememberedMember(known.reported);
 }
 
 function afterAnswer(before: KnownMember, id: NodeId, answer: IdentityAnswer): KnownMember {

@@ -78,6 +78,13 @@ describe('the read lease of a follower (M26)', () => {
     return (await read(id)).isLeased;
   }
 
+  /** Reads for a while, and returns what the status then says about a missing lease. */
+  async function reason(id: bigint): Promise<string | undefined> {
+    await getsLease(id);
+    await cluster.run(500);
+    return cluster.node(id).status().noLeaseReason;
+  }
+
   /** Returns the simulated time that a write takes, in ms. */
   async function write(value: number): Promise<number> {
     const begun = cluster.scheduler.now();
@@ -150,12 +157,53 @@ describe('the read lease of a follower (M26)', () => {
     const leader = cluster.node(1n);
     await cluster.until(leader.add(4n, cluster.process(4n).address));
     expect(await getsLease(2n)).toBe(false);
+    expect(leader.status().noLeaseReason).toBeUndefined();
+    for (const id of [1n, 2n]) expect(await reason(id)).toMatch(/10.0.0.4:9000.*start or remove/);
     await cluster.start(4n, 'wait');
     await cluster.until(leader.assign(4n, 'stand-by'));
     await cluster.run(2_000);
     expect(await getsLease(2n)).toBe(true);
     expect(await getsLease(4n)).toBe(false);
     expect((await read(4n)).rows).toBe('1');
+    for (const id of [1n, 2n]) expect(await reason(id)).toBeUndefined();
+    expect(await reason(4n)).toContain('stand-by');
+    await cluster.run(12_000);
+    expect(cluster.node(4n).status().noLeaseReason).toBeUndefined();
+  });
+
+  /** Stops the spare 4, and replaces the voter 3 by a new leader 5 that has never met that spare. */
+  async function leadWithoutMeetingSpare(): Promise<void> {
+    const first = cluster.node(1n);
+    await cluster.start(4n, 'wait');
+    await cluster.until(first.add(4n, cluster.process(4n).address));
+    await cluster.crash(4n);
+    await cluster.start(5n, 'wait');
+    await cluster.until(first.add(5n, cluster.process(5n).address));
+    await cluster.until(first.assign(5n, 'voter'));
+    await cluster.until(first.assign(3n, 'spare'));
+    await cluster.run(500);
+    await cluster.until(first.transfer(5n));
+    await cluster.run(500);
+  }
+
+  test.each(['answers', 'is silent'])(
+    'outlasts a stopped spare, until that returns as a C node that %s',
+    async (manner) => {
+      await leadWithoutMeetingSpare();
+      for (const id of [1n, 2n, 5n]) expect(await getsLease(id)).toBe(true);
+      cluster.answersAsC.add(4n);
+      if (manner === 'is silent') cluster.silentAsC.add(4n);
+      await cluster.start(4n, 'wait');
+      await cluster.run(12_000);
+      for (const id of [1n, 5n]) expect(await getsLease(id)).toBe(false);
+      expect(await reason(5n)).toMatch(/10.0.0.4:9000 .*C dqlite/);
+    },
+  );
+
+  test('is off beside a stopped spare that the others know as a C node', async () => {
+    cluster.answersAsC.add(4n);
+    await leadWithoutMeetingSpare();
+    for (const id of [1n, 5n]) expect(await getsLease(id)).toBe(false);
   });
 
   test('is off with five voters, where reads go on as linearizable ones', async () => {
@@ -168,6 +216,8 @@ describe('the read lease of a follower (M26)', () => {
     expect(await getsLease(2n)).toBe(false);
     await write(2);
     expect(await read(2n)).toEqual({ rows: '2', isLeased: false });
+    expect(await reason(2n)).toContain('5 voters');
+    expect(await reason(1n)).toBeUndefined();
   });
 
   test('is not granted for a question that means another node or another cluster (M20)', () => {
