@@ -49,6 +49,8 @@ export type {
   MismatchReport,
   NodeProfile,
   ProfileReport,
+  ReplicaLag,
+  ReplicaReport,
   SpaceReport,
   WorkProgress,
 } from './common/metrics/public.ts';

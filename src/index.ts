@@ -10,6 +10,7 @@ export { type ApplicationServer, shutDownOnSignal } from './app/node-handle/shut
 export { openDatabase } from './app/open/open-database.ts';
 export type { ApplicationDatabase, OpenOptions } from './app/open/open-options.ts';
 export type {
+  AnyNodeOptions,
   BackupSchedule,
   LogRecord,
   LogSink,
@@ -18,6 +19,7 @@ export type {
   NodeEvents,
   NodeOptions,
   QuorateNode,
+  ReplicaOptions,
   RestoreOptions,
   RestoreResult,
   S3Options,

@@ -24,7 +24,7 @@ export { DEFAULT_DIRECTORY, readNodeOptions } from './node-options/declarations.
 export { flagsIn } from './node-options/flags.ts';
 export { openConfiguredClient } from './open/configured-client.ts';
 export { startConfiguredNode, takeOverNode } from './open/configured-node.ts';
-export type { LogRecord, NodeOptions, QuorateNode, S3Options } from './options.ts';
+export type { LogRecord, NodeOptions, QuorateNode, ReplicaOptions, S3Options } from './options.ts';
 export { READY_MS, startWatchingNode } from './running-node.ts';
 export { startingWork } from './start/starting-answer.ts';
 export { startNode } from './start-node.ts';

@@ -74,6 +74,8 @@ export interface NodeOptions {
    * Default 0.
    */
   readonly failureDomain?: number | undefined;
+  /** Makes the node a replica instead of a member. See `ReplicaOptions`. */
+  readonly replica?: boolean | undefined;
   /** Nodes with a lower weight become voters first. Default 0. */
   readonly weight?: number | undefined;
   /** Time without a message from the leader after which a node starts an election. Default 800 ms. */
@@ -159,6 +161,35 @@ export interface NodeOptions {
 export interface StartOptions extends Omit<NodeOptions, 'temporary'> {
   readonly temporary?: boolean | undefined;
 }
+
+/** Options of `startNode` for an instance that comes and goes (docs/operate/replicas.md). */
+export interface ReplicaOptions
+  extends Omit<
+    NodeOptions,
+    | 'dir'
+    | 'address'
+    | 'backup'
+    | 'id'
+    | 'start'
+    | 'moved'
+    | 'roles'
+    | 'weight'
+    | 'failureDomain'
+    | 'raftLogFormat'
+  > {
+  /**
+   * The node copies all data of the cluster in `join` at each start, and answers reads from it. It is no member, so it
+   * never votes or leads, and nobody has to remove it.
+   */
+  readonly replica: true;
+  /** HOST:PORT at which the leader reaches it. Default: a free port on the IP address from which it reaches the members. */
+  readonly address?: string | undefined;
+  /** Where it keeps its files, which no other process can decrypt. Default: TMPDIR, or else /var/tmp. */
+  readonly dir?: string | undefined;
+}
+
+/** What `startNode` accepts. */
+export type AnyNodeOptions = NodeOptions | ReplicaOptions | TemporaryNodeOptions;
 
 /** Options of `startNode` for a node that leaves nothing behind, for example in a test. */
 export interface TemporaryNodeOptions
@@ -247,11 +278,18 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
    * When three or more `peers` create a cluster, it also waits until they are voters, so that the first writes survive
    * a failure. A spare that is about to be promoted waits for its replica, which `db.local` needs. Each of these two
    * waits ends without an error after 10 s, or at `timeoutMs`.
+   *
+   * A node with the option `replica` is ready once it reaches the leader. With `local: true`, it also waits until it has
+   * copied the data, which `db.local` needs; by default without a time limit.
    * @example
    * await node.ready();
    * server.listen(8080);
    */
-  ready(options?: { readonly signal?: AbortSignal; readonly timeoutMs?: number }): Promise<void>;
+  ready(options?: {
+    readonly signal?: AbortSignal;
+    readonly timeoutMs?: number;
+    readonly local?: boolean;
+  }): Promise<void>;
   /** Returns this instance's state: 'serving', 'waiting' (for older instances to stop) or 'not-ready', and why. */
   readiness(): Promise<Readiness>;
   /** Returns the node's role, its view of the cluster, and its position in the Raft log. */

@@ -5,9 +5,11 @@ import type { Cluster, Database, DatabaseOptions } from '../client/public.ts';
 import {
   type Logger,
   type Network,
+  overallReadiness,
   pause,
   QuorateError,
   type Readiness,
+  SERVING,
   tlsPlaceholders,
   withTlsFlags,
 } from '../common/base/index.ts';
@@ -22,7 +24,7 @@ import {
   TcpNetwork,
 } from '../common/platform/index.ts';
 import type { NodeEvent, NodeStatus } from '../core/node/index.ts';
-import { nodeReadiness } from '../health/index.ts';
+import { copyReadiness, nodeReadiness } from '../health/index.ts';
 import { openSchema } from '../migrations/index.ts';
 import { CredentialUpdates } from './credentials/credential-updates.ts';
 import type { CredentialSource } from './credentials/watched-credentials.ts';
@@ -30,7 +32,7 @@ import { encryptDirectory } from './directories/encrypt-directory.ts';
 import { backupDestination } from './files/backup-destination.ts';
 import { HttpPort } from './http-port.ts';
 import type { SharedReplica } from './in-process/leased-reader.ts';
-import { logOrDrop, recordingLogger, standardErrorSink } from './logging.ts';
+import { logOrDrop, recordingLogger, standardErrorSink, withoutFailures } from './logging.ts';
 import { isReplicaDue } from './members/due-replica.ts';
 import { FirstVoters } from './members/first-voters.ts';
 import { InstanceReadiness } from './monitoring/instance-readiness.ts';
@@ -39,17 +41,18 @@ import { SCHEMA_PLATFORM } from './monitoring/schema-channel.ts';
 import { NodeEmitter } from './node-handle/node-emitter.ts';
 import { OpenDatabases } from './node-handle/open-databases.ts';
 import { type NodeServerHandle, startThreaded } from './node-server/node-server-handle.ts';
-import { checkedOptions } from './option-checks/check-options.ts';
+import { ANY_PORT, checkExposure, checkedOptions } from './option-checks/check-options.ts';
 import type {
+  AnyNodeOptions,
   LogSink,
   NodeCloseOptions,
   NodeCredentials,
   NodeEvents,
-  NodeOptions,
   QuorateNode,
   StartOptions,
-  TemporaryNodeOptions,
 } from './options.ts';
+import { replicaAddress } from './replica/replica-address.ts';
+import { makeScratchDirectory, type ScratchDirectory } from './replica/scratch-directory.ts';
 import type { PreparedBackups, StartBackups } from './scheduled-backups.ts';
 import { checkAddressSpace } from './start/address-space.ts';
 import { listeningAddress } from './start/own-address.ts';
@@ -79,11 +82,32 @@ export interface WatchingNode extends QuorateNode {
  * `share` gets what a `LeasedReader` needs.
  */
 export async function startWatchingNode(
-  given: NodeOptions | TemporaryNodeOptions,
+  given: AnyNodeOptions,
   sources: readonly CredentialSource[],
   share?: (replica: SharedReplica) => void,
 ): Promise<WatchingNode> {
   const options = checkedOptions(given);
+  if (!options.replica) return await startChecked(options, sources, share);
+  const log = recordingLogger(withoutFailures(options.log ?? standardErrorSink));
+  const address =
+    options.address === ANY_PORT ? await replicaAddress(options, log) : options.address;
+  checkExposure({ ...options, address });
+  const scratch = await makeScratchDirectory(resolve(options.dir));
+  const { dir, encryptionKey } = scratch;
+  try {
+    return await startChecked({ ...options, address, dir, encryptionKey }, sources, share, scratch);
+  } catch (error) {
+    await scratch.remove();
+    throw error;
+  }
+}
+
+async function startChecked(
+  options: StartOptions,
+  sources: readonly CredentialSource[],
+  share: ((replica: SharedReplica) => void) | undefined,
+  scratch?: ScratchDirectory,
+): Promise<WatchingNode> {
   const { signal, log = standardErrorSink, rows: _rows, http: _http, backup, ...rest } = options;
   const tls = options.tls && new LiveCredentials(options.tls);
   // The connections of a temporary node must not keep the process alive.
@@ -148,6 +172,7 @@ export async function startWatchingNode(
       handle,
       emitter,
       leaveDirectory,
+      scratch,
       http,
       measurements,
       startBackups: backups?.start,
@@ -165,12 +190,15 @@ export async function startWatchingNode(
 interface ReadyOptions {
   readonly signal?: AbortSignal;
   readonly timeoutMs?: number;
+  readonly local?: boolean;
 }
 
 interface NodeParts {
   readonly handle: NodeServerHandle;
   readonly emitter: NodeEmitter;
   readonly leaveDirectory: () => void;
+  /** The directory of a replica. */
+  readonly scratch: ScratchDirectory | undefined;
   readonly http: HttpPort | undefined;
   readonly measurements: Measurements;
   readonly startBackups: StartBackups | undefined;
@@ -224,7 +252,11 @@ class RunningNode implements WatchingNode {
       restore: lazyRestore,
       warn: SCHEMA_PLATFORM.warn,
       openSchema: (database, schema) => {
-        const identity = { id: String(handle.id), kind: 'node' } as const;
+        // Migrations ignore a node that is no member, and wait for a client only while it shows signs of life.
+        const identity = {
+          id: String(handle.id),
+          kind: options.replica ? 'client' : 'node',
+        } as const;
         const pauses = options.temporary ? backgroundClock : undefined;
         const onReadiness = (): void =>
           handle.updateReport({ readiness: this.#readiness.application });
@@ -282,8 +314,9 @@ class RunningNode implements WatchingNode {
       const isMember = own.state === 'serving';
       const { readiness, refusal } = application.awaited;
       if (isMember && refusal !== undefined) throw refusal;
-      const { state, reason } = isMember ? readiness : own;
-      // Migrations may take as long as they need, unless the caller sets a limit.
+      const copy = options.local ? copyReadiness(status) : SERVING;
+      const { state, reason } = isMember ? overallReadiness([readiness, copy]) : own;
+      // Migrations and a replica's copy may take as long as they need, unless the caller sets a limit.
       const limitMs = options.timeoutMs ?? (isMember ? Number.POSITIVE_INFINITY : READY_MS);
       const waitedMs = systemClock.now() - startedAt;
       const isLate = waitedMs > limitMs;
@@ -338,6 +371,7 @@ class RunningNode implements WatchingNode {
 
   closeAtExit(): void {
     this.#parts.handle.closeAtExit?.(EXIT_MS + (this.#backups === undefined ? 0 : EXIT_ARCHIVE_MS));
+    this.#parts.scratch?.removeAtExit();
   }
 
   /** Drains from the outside in: HTTP and this process's own calls need the node, and the node serves other clients. */
@@ -352,6 +386,7 @@ class RunningNode implements WatchingNode {
     await handle.close({ handover, graceMs: Math.max(0, deadline - systemClock.now()) });
     measurements.closed();
     leaveDirectory();
+    await this.#parts.scratch?.remove();
     timer.cancel();
   }
 

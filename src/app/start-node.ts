@@ -1,10 +1,10 @@
 import type { PlainRow, PlainRows } from '../client/public.ts';
-import type { NodeOptions, QuorateNode, TemporaryNodeOptions } from './options.ts';
+import type { AnyNodeOptions, QuorateNode } from './options.ts';
 import { startWatchingNode } from './running-node.ts';
 
 /** Like the overload below, but with `rows: 'plain'`, so all databases of the node return rows as plain objects. */
 export async function startNode(
-  options: (NodeOptions | TemporaryNodeOptions) & PlainRows,
+  options: AnyNodeOptions & PlainRows,
 ): Promise<QuorateNode<PlainRow>>;
 /**
  * Starts a node in this process and resolves once it is listening. Await `node.ready()` before you serve requests, or
@@ -23,10 +23,13 @@ export async function startNode(
  * // A single node, which other nodes can join later.
  * const node = await startNode({ dir: 'data/1', address: '127.0.0.1:9001' });
  * @example
+ * // A disposable instance with its own replica of the data.
+ * const node = await startNode({ replica: true, join: peers });
+ * @example
  * // An in-memory node for a test. It needs no directory or port, and leaves nothing behind.
  * await using node = await startNode({ temporary: true });
  */
-export async function startNode(options: NodeOptions | TemporaryNodeOptions): Promise<QuorateNode>;
-export function startNode(given: NodeOptions | TemporaryNodeOptions): Promise<QuorateNode> {
+export async function startNode(options: AnyNodeOptions): Promise<QuorateNode>;
+export function startNode(given: AnyNodeOptions): Promise<QuorateNode> {
   return startWatchingNode(given, []);
 }

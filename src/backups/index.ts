@@ -38,4 +38,8 @@ export { ignoredProxyNote } from './storage/s3-proxy.ts';
 export { S3Storage } from './storage/s3-storage.ts';
 export type { Staging } from './storage/staging.ts';
 export type { StorageOptions } from './storage/storage.ts';
-export { temporaryFailure, temporaryRoot } from './storage/temporary-directory.ts';
+export {
+  systemTemporaryRoot,
+  temporaryFailure,
+  temporaryRoot,
+} from './storage/temporary-directory.ts';

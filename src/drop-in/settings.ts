@@ -38,13 +38,16 @@ export function settingsOf(environment: Environment): Settings {
 export function namesCluster(environment: Environment): boolean {
   const variables = variablesOf(environment);
   return (
-    'QUORATE_SERVERS' in variables || ('QUORATE_DIR' in variables && 'QUORATE_ADDRESS' in variables)
+    'QUORATE_SERVERS' in variables ||
+    ('QUORATE_REPLICA' in variables && 'QUORATE_PEERS' in variables) ||
+    ('QUORATE_DIR' in variables && 'QUORATE_ADDRESS' in variables)
   );
 }
 
 /** A node that has started before the application loaded its `.env` would lack its backups or its encryption. */
 export function refuseLateVariables({ variables }: Settings, environment: Environment): void {
-  const late = NODE_VARIABLES.find(({ name }) => environment[name]?.trim() && !(name in variables));
+  const now = variablesOf(environment);
+  const late = NODE_VARIABLES.find(({ name }) => name in now && !(name in variables));
   if (late === undefined) return;
   throw invalid(
     `${late.name} was set after the other variables had been read, so it has no effect: set it together with QUORATE_DIR`,

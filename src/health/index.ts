@@ -3,7 +3,7 @@ export type { MemberHealth } from './availability.ts';
 export { assessCluster, type ClusterHealth } from './health.ts';
 export { diagnoseLeaderless } from './leaderless.ts';
 export { memberFacts } from './member-facts.ts';
-export { nodeReadiness } from './node-readiness.ts';
+export { copyReadiness, nodeReadiness } from './node-readiness.ts';
 export { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 export { resourceWarnings } from './resource-warnings.ts';
 export { foreignAddresses, splitBrainWarning } from './split-brain.ts';

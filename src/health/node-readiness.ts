@@ -7,10 +7,13 @@ const SPARE_EXTRA_MS = 8_000;
 
 /** Returns whether a node can answer queries, and whether it is healthy, so that the next node can be restarted. */
 export function nodeReadiness(
-  status: HealthFacts & Pick<StatusReport, 'memberRole' | 'leader' | 'unreachableVoters'>,
+  status: HealthFacts &
+    Pick<StatusReport, 'memberRole' | 'leader' | 'unreachableVoters' | 'replica'>,
 ): Readiness {
   const { memberRole, leader, quarantined, unreachableVoters = [] } = status;
-  if (memberRole === 'spare') return spareReadiness(status);
+  if (status.replica?.state === 'cut-off') return notReady(status.replica.reason);
+  // A replica forwards what it cannot answer, and no restart of another node depends on it.
+  if (memberRole === 'spare' || status.replica !== undefined) return spareReadiness(status);
   if (memberRole === undefined && !quarantined) {
     return notReady('the node is not a member of a cluster yet');
   }
@@ -24,6 +27,12 @@ export function nodeReadiness(
   if (condition === 'cut-off' && leader === undefined) return notReady('no leader is known');
   const reason = `the node ${conditionText(status)}`;
   return canQuery(status) ? { ...SERVING, unhealthy: reason } : notReady(reason);
+}
+
+/** Returns whether a node with the option `replica` has copied the data. Any other node is 'serving'. */
+export function copyReadiness({ replica }: Pick<StatusReport, 'replica'>): Readiness {
+  if (replica === undefined || replica.state === 'current') return SERVING;
+  return notReady(`the replica does not have the data: ${replica.reason || 'it is still copying'}`);
 }
 
 /** A spare has no data to catch up on: it forwards all requests, and so only has to reach the leader. */

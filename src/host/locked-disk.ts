@@ -63,12 +63,14 @@ export class LockedDisk extends DiskLayer {
 
 /** Opens a data directory, and creates it if it is missing. Throws DIRECTORY_UNUSABLE with advice. */
 export async function openDirectory(
-  { dir, encryptionKey }: DirectoryOptions,
+  { dir, encryptionKey, replica }: DirectoryOptions & { readonly replica?: boolean | undefined },
   log: Logger = silent,
 ): Promise<Disk> {
-  const disk = await openDisk(dir, { encryptionKey, log }).catch((error: unknown) => {
-    throw directoryUnusable(error);
-  });
+  const disk = await openDisk(dir, { encryptionKey, log, skipsSyncs: replica }).catch(
+    (error: unknown) => {
+      throw directoryUnusable(error);
+    },
+  );
   await writeIgnoreFile(dir);
   return disk;
 }

@@ -225,6 +225,16 @@ export class FakeNode implements NodeServices {
     await this.#change(`read-index ${timeoutMs}`);
     return logIndex(41);
   }
+  follow(): ReturnType<NodeServices['follow']> {
+    return {
+      isLeader: false,
+      term: term(7),
+      lastIndex: logIndex(41),
+      mark: 0n,
+      heartbeatMs: 150,
+      refusal: '',
+    };
+  }
   confirmVoter({ wantsLease }: ConfirmRequest): ConfirmResponse {
     return { term: term(7), commit: logIndex(41), promiseMs: wantsLease ? 300 : 0 };
   }

@@ -33,6 +33,7 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
     execute: (request, sink) => node.execute(request, watchedSink(request, sink, arrives)),
     watch: (after, sink) => node.watch(after, sink),
     readIndex: (timeoutMs) => node.readIndex(timeoutMs),
+    follow: (question) => node.follow(question),
     confirmVoter: (question) => node.confirmVoter(question),
     add: (id, address) => node.add(id, address),
     assign: (id, role) => node.assign(id, role),

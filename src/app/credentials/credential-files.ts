@@ -7,7 +7,7 @@ import type { CredentialSource } from './watched-credentials.ts';
 /** Returns the files that a running node reloads. Tokens are apart, so that a bad certificate delays no revocation. */
 export function credentialSources(
   input: CommandInput,
-  { tls, http }: Partial<NodeOptions>,
+  { tls, http }: Pick<NodeOptions, 'tls' | 'http'>,
 ): readonly CredentialSource[] {
   const polls = new Map<string, () => Promise<string>>();
   const read = (option: string): Promise<string> => {

@@ -111,6 +111,17 @@ export const DECLARATIONS: {
     },
     read: (input) => input.parsed('join', addressList),
   },
+  replica: {
+    rule: BOOLEAN,
+    flags: {
+      cluster: {
+        '--replica':
+          'with --join: copy the data and answer reads, without becoming a member; --dir and --address are optional',
+      },
+    },
+    read: (input) => input.has('replica') || undefined,
+    hasVariables: true,
+  },
   dir: {
     rule: TEXT,
     flags: {

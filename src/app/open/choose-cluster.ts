@@ -26,7 +26,7 @@ For production, with a node in each instance (across hosts, also set QUORATE_CER
   QUORATE_DIR=data QUORATE_ADDRESS=n1:9001 QUORATE_PEERS=n1:9001,n2:9001,n3:9001
 For a production build on a single host:
   QUORATE_DIR=data QUORATE_ADDRESS=127.0.0.1:9001 QUORATE_PEERS=127.0.0.1:9001
-For a cluster that runs elsewhere:
+For a cluster that runs elsewhere (add QUORATE_REPLICA=1 to read from a replica in each instance):
   QUORATE_SERVERS=n1:9001,n2:9001,n3:9001`;
 
 /** Opens the node or client that the variables ask for. No missing variable gives an instance a database of its own. */
@@ -44,6 +44,10 @@ async function openConfigured(environment: Environment): Promise<ProcessCluster>
   const settings = clusterSettingsOf(environment);
   const { node, servers, variables } = settings;
   if (node === undefined) return clusterOfClient(openConfiguredClient(settings));
+  if (node.replica) {
+    const replica = await startConfiguredNode(node, variables);
+    return replica ? clusterOfMember(replica) : clusterOfClient(openConfiguredClient(settings));
+  }
   if (node.peers === undefined) {
     throw new QuorateError(
       'OPTIONS',

@@ -1,13 +1,18 @@
 /* The node that the variables describe. An application and its scripts have the same variables, and only one can run it. */
 
-import { codeOf, parseAddress, QuorateError } from '../../common/base/index.ts';
+import { codeOf, messageOf, parseAddress, QuorateError } from '../../common/base/index.ts';
 import { directoryUser, sleep, systemClock } from '../../common/platform/index.ts';
 import type { SharedReplica } from '../in-process/leased-reader.ts';
 import { startWatchingNode, type WatchingNode } from '../running-node.ts';
 import { isLoopback } from '../start/own-address.ts';
 import { certificateSource } from '../variables/certificate-files.ts';
-import type { ClusterSettings, NodeSettings } from '../variables/cluster-variables.ts';
+import type {
+  ClusterSettings,
+  NodeSettings,
+  ReplicaSettings,
+} from '../variables/cluster-variables.ts';
 import { tokenSources } from '../variables/node-variables.ts';
+import { log } from './process-cluster.ts';
 
 /** How often a process looks whether another has the data directory, in ms. */
 export const DIRECTORY_POLL_MS = 500;
@@ -15,11 +20,11 @@ export const DIRECTORY_POLL_MS = 500;
 const LOCKING_MS = 5_000;
 
 /**
- * Starts a node that reloads its certificates and HTTP tokens. Returns undefined if its directory is in use. Throws the
- * other errors of `startNode`.
+ * Starts a node that reloads its certificates and HTTP tokens. Returns undefined if its directory is in use, or the
+ * port of a replica. Throws the other errors of `startNode`.
  */
 export async function startConfiguredNode(
-  node: NodeSettings,
+  node: NodeSettings | ReplicaSettings,
   variables: ClusterSettings['variables'],
   share?: (replica: SharedReplica) => void,
 ): Promise<WatchingNode | undefined> {
@@ -33,18 +38,24 @@ export async function startConfiguredNode(
   } catch (error) {
     const code = codeOf(error);
     if (code === 'DIRECTORY_LOCKED') return undefined;
-    // The HTTP port is opened before the directory, so it is the first thing that a second process finds taken.
-    if (code === 'ADDRESS_IN_USE' && node.http !== undefined && (await getsLocked(node)))
-      return undefined;
     if (code === 'INSECURE') requireTls(node);
+    if (code !== 'ADDRESS_IN_USE') throw error;
+    if (node.replica) {
+      // A script beside the application gets the same results as a client.
+      log('warn', `this process runs no replica, and reads from the members: ${messageOf(error)}`);
+      return undefined;
+    }
+    // The HTTP port is opened before the directory, so it is the first thing that a second process finds taken.
+    if (node.http !== undefined && (await getsLocked(node))) return undefined;
     throw error;
   }
 }
 
 /** Throws the node's refusal of an exposed address in terms of the variables. */
-function requireTls({ address, bind, tls }: NodeSettings): void {
-  const [name, value] = bind === undefined ? ['QUORATE_ADDRESS', address] : ['QUORATE_BIND', bind];
-  if (tls !== undefined || isLoopback(parseAddress(value).host)) return;
+function requireTls({ address, bind, tls, join }: NodeSettings | ReplicaSettings): void {
+  const named = { QUORATE_BIND: bind, QUORATE_ADDRESS: address, 'the first member': join?.[0] };
+  const [name, value] = Object.entries(named).find(([, each]) => each !== undefined) ?? [];
+  if (tls !== undefined || value === undefined || isLoopback(parseAddress(value).host)) return;
   throw new QuorateError(
     'INSECURE',
     `${name} (${value}) is not a loopback address, so the node needs TLS: set QUORATE_CERT and QUORATE_KEY`,

@@ -1,42 +1,30 @@
 import { isAbsolute, relative, resolve, sep } from 'node:path';
+import { systemTemporaryRoot } from '../../backups/index.ts';
 import { LIMITS, parseAddress, QuorateError, sameAddress } from '../../common/base/index.ts';
 import { parseFileKeys } from '../../common/platform/index.ts';
 import { timersOf } from '../../core/node/index.ts';
 import { checkReachable } from '../../host/index.ts';
 import type { HttpOptions } from '../../http/public.ts';
-import type {
-  BackupSchedule,
-  NodeOptions,
-  StartOptions,
-  TemporaryNodeOptions,
-} from '../options.ts';
+import type { AnyNodeOptions, BackupSchedule, StartOptions } from '../options.ts';
 import { isLoopback } from '../start/own-address.ts';
 import { checkOptionTypes } from './option-rules.ts';
+import { checkReplicaOptions } from './replica-rules.ts';
 
-/** Default address of a temporary node. With port 0, the operating system chooses a free port. */
-const ANY_PORT = '127.0.0.1:0';
+/** Default address of a temporary node, and of a replica until it knows its own. With port 0, the operating system chooses a free port. */
+export const ANY_PORT = '127.0.0.1:0';
 
 /**
  * Returns complete options. Throws QuorateError INVALID_ARGUMENT, BAD_ADDRESS, INSECURE or OPTIONS for options with
  * which no node can run.
  */
-export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): StartOptions {
+export function checkedOptions(given: AnyNodeOptions): StartOptions {
   checkOptionTypes(given);
-  const options: StartOptions =
-    given.temporary === true
-      ? { ...given, dir: 'memory', address: given.address ?? ANY_PORT, threads: false }
-      : withPeers(given);
-  if (options.temporary !== true || options.address !== ANY_PORT)
+  const options = withDefaults(given);
+  if (!(options.temporary || options.replica) || options.address !== ANY_PORT)
     checkReachable(options.address, 'address');
   for (const address of options.join ?? []) checkReachable(address, 'join');
-  const { host } = parseAddress(options.bind ?? options.address);
-  if (!isLoopback(host) && options.tls === undefined && options.insecure !== true) {
-    throw new QuorateError(
-      'INSECURE',
-      `${host} is not a loopback address, and without TLS anyone who can reach the port could read and write all data. ` +
-        'Pass tls (--cert, --key), or insecure (--insecure) on a network that you trust',
-    );
-  }
+  if (options.replica) checkReplicaOptions(options);
+  checkExposure(options);
   if (options.acceptTokens === true && options.tls === undefined) {
     throw new QuorateError(
       'OPTIONS',
@@ -74,8 +62,27 @@ export function checkedOptions(given: NodeOptions | TemporaryNodeOptions): Start
   return options;
 }
 
+/** Throws INSECURE if the node's port would be open to other hosts without TLS. */
+export function checkExposure({ address, bind = address, tls, insecure }: StartOptions): void {
+  const { host } = parseAddress(bind);
+  if (isLoopback(host) || tls !== undefined || insecure === true) return;
+  throw new QuorateError(
+    'INSECURE',
+    `${host} is not a loopback address, and without TLS anyone who can reach the port could read and write all data. ` +
+      'Pass tls (--cert, --key), or insecure (--insecure) on a network that you trust',
+  );
+}
+
+function withDefaults(given: AnyNodeOptions): StartOptions {
+  const { address = ANY_PORT } = given;
+  if (given.temporary === true) return { ...given, dir: 'memory', address, threads: false };
+  const options = withPeers({ ...given, address, dir: given.dir ?? systemTemporaryRoot() });
+  // A replica never bootstraps a cluster, and always encrypts its files.
+  return given.replica ? { ...options, peers: undefined, encrypt: undefined } : options;
+}
+
 /** Checks the option `peers`. The peers are also the nodes to join, so the result lists them in `join` too. */
-function withPeers(options: NodeOptions): NodeOptions {
+function withPeers(options: StartOptions): StartOptions {
   const { peers, join, id, start = 'auto' } = options;
   if (peers === undefined) return options;
   const refuse = (why: string): QuorateError =>

@@ -24,9 +24,9 @@ import {
   TEXT,
 } from '../node-options/value-rules.ts';
 import type {
+  AnyNodeOptions,
   BackupSchedule,
   NodeCredentials,
-  NodeOptions,
   RestoreOptions,
   S3Options,
   StartOptions,
@@ -124,9 +124,15 @@ const LIMIT_RULES = Object.fromEntries(Object.keys(LIMITS).map((name) => [name, 
  * Throws QuorateError INVALID_ARGUMENT with the option and its expected form. Unknown names are refused too, because a
  * misspelt option would silently have no effect.
  */
-export function checkOptionTypes(options: NodeOptions | TemporaryNodeOptions): void {
+export function checkOptionTypes(options: AnyNodeOptions): void {
   if (isObject(options) && options.temporary === true) checkTemporary(options);
-  else checkObject('', options, OPTIONS, ['dir', 'address']);
+  else
+    checkObject(
+      '',
+      options,
+      OPTIONS,
+      isObject(options) && options.replica ? [] : ['dir', 'address'],
+    );
   const { roles, snapshot, limits, tls, http, backup }: Omit<StartOptions, 'dir' | 'address'> =
     options;
   if (roles !== 'manual') checkObject('roles.', roles ?? {}, ROLES);

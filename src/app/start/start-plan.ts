@@ -36,6 +36,7 @@ export async function planStart(
   newId: () => bigint,
 ): Promise<StartPlan> {
   const { address } = options;
+  if (options.replica) return { mode: 'wait', identity: { id: newId(), address }, isNew: true };
   const known = await readIdentity(disk);
   if (known !== undefined) {
     const { joining, addSent, fresh } = await readFlags(disk);

@@ -8,17 +8,27 @@ import { checkTokenPath, clientTokenIn, UsageError } from '../../settings/index.
 import { NODE_VARIABLES, type NodeExtras, nodeExtrasOf } from './node-variables.ts';
 
 export interface NodeSettings extends NodeExtras {
+  readonly replica?: undefined;
   readonly dir: string;
   readonly address: string;
   readonly peers: string[] | undefined;
   readonly tls?: TlsOptions | undefined;
 }
 
+export interface ReplicaSettings extends NodeExtras {
+  readonly replica: true;
+  readonly join: readonly string[];
+  readonly peers?: undefined;
+  readonly dir: string | undefined;
+  readonly address: string | undefined;
+  readonly tls?: TlsOptions | undefined;
+}
+
 /** Where the data is, as the environment variables say. */
 export interface ClusterSettings {
-  /** The cluster's addresses. With an embedded node, its own comes first. */
+  /** The cluster's addresses. With an embedded member, its own comes first. */
   readonly servers: readonly string[];
-  readonly node: NodeSettings | undefined;
+  readonly node: NodeSettings | ReplicaSettings | undefined;
   readonly tls: TlsOptions | TlsTrust | undefined;
   readonly token: string | undefined;
   /** The variables that are set, except QUORATE_TOKEN, with absolute paths, so that they mean the same in any working directory. */
@@ -38,7 +48,7 @@ const PATHS = [
 const EMBEDDING = ['QUORATE_DIR', 'QUORATE_ADDRESS', 'QUORATE_PEERS'];
 const NODE_EXTRAS = NODE_VARIABLES.map(({ name }) => name);
 /** The variables that say where the data is. */
-export const LOCATIONS: readonly string[] = ['QUORATE_SERVERS', ...EMBEDDING];
+export const LOCATIONS: readonly string[] = ['QUORATE_SERVERS', 'QUORATE_REPLICA', ...EMBEDDING];
 /** The variables that a client must not have. */
 export const NODE_ONLY: readonly string[] = [...EMBEDDING, ...NODE_EXTRAS];
 const NAMES = [
@@ -56,7 +66,7 @@ export function clusterSettingsOf(environment: Environment): ClusterSettings {
   const token = tokenOf(environment.QUORATE_TOKEN?.trim(), variables.QUORATE_TOKEN_FILE);
   if (token !== undefined && node !== undefined) {
     throw invalid(
-      'a token cannot restrict a node in this process, which has all the data: unset QUORATE_TOKEN and QUORATE_TOKEN_FILE, or use QUORATE_SERVERS in place of QUORATE_DIR',
+      'a token cannot restrict a node in this process, which has all the data: unset QUORATE_TOKEN and QUORATE_TOKEN_FILE, or use QUORATE_SERVERS in place of QUORATE_DIR or QUORATE_REPLICA',
     );
   }
   const tls = tlsOf(variables, token !== undefined);
@@ -74,13 +84,14 @@ export function variablesOf(environment: Environment): ClusterSettings['variable
   const variables: Record<string, string> = {};
   for (const name of [...NAMES, ...PATHS, ...NODE_EXTRAS]) {
     const value = environment[name]?.trim();
-    if (value)
+    if (value && !(name === 'QUORATE_REPLICA' && value === '0'))
       variables[name] = PATHS.includes(name) && !value.includes('://') ? resolve(value) : value;
   }
   return variables;
 }
 
 function clusterOf(variables: Environment): Pick<ClusterSettings, 'servers' | 'node'> {
+  if ('QUORATE_REPLICA' in variables) return replicaOf(variables);
   const servers = addressesOf(variables, 'QUORATE_SERVERS');
   const embedding = NODE_ONLY.find((name) => name in variables);
   if (embedding === undefined) {
@@ -95,15 +106,12 @@ function clusterOf(variables: Environment): Pick<ClusterSettings, 'servers' | 'n
     );
   }
   const dir = variables.QUORATE_DIR;
-  const [address, ...surplus] = addressesOf(variables, 'QUORATE_ADDRESS') ?? [];
+  const address = ownAddressOf(variables);
   if (dir === undefined || address === undefined) {
     const missing = dir === undefined ? 'QUORATE_DIR' : 'QUORATE_ADDRESS';
     throw invalid(
       `${embedding} is set, but ${missing} is not: a node in this process needs its data directory in QUORATE_DIR and its HOST:PORT in QUORATE_ADDRESS`,
     );
-  }
-  if (surplus.length > 0) {
-    throw invalid('QUORATE_ADDRESS must be one HOST:PORT: list all nodes in QUORATE_PEERS');
   }
   const peers = addressesOf(variables, 'QUORATE_PEERS');
   const others = peers?.filter((peer) => !sameAddress(peer, address)) ?? [];
@@ -111,6 +119,30 @@ function clusterOf(variables: Environment): Pick<ClusterSettings, 'servers' | 'n
     servers: [address, ...others],
     node: { dir, address, peers, ...nodeExtrasOf(variables, dir) },
   };
+}
+
+function replicaOf(variables: Environment): Pick<ClusterSettings, 'servers' | 'node'> {
+  // A replica makes its own key, and may share its other variables with the members.
+  const extras = nodeExtrasOf({ ...variables, QUORATE_KEY_FILE: undefined }, '');
+  const [servers, other] = ['QUORATE_SERVERS', 'QUORATE_PEERS']
+    .map((name) => addressesOf(variables, name))
+    .filter((addresses) => addresses !== undefined);
+  if (servers === undefined || other !== undefined)
+    throw invalid(
+      "QUORATE_REPLICA needs the members' addresses, in either QUORATE_SERVERS or QUORATE_PEERS",
+    );
+  if (extras.backup !== undefined)
+    throw invalid(
+      'a replica makes no backups: set the QUORATE_BACKUP_* variables only on the members',
+    );
+  const location = { dir: variables.QUORATE_DIR, address: ownAddressOf(variables) };
+  return { servers, node: { ...extras, ...location, replica: true, join: servers } };
+}
+
+function ownAddressOf(variables: Environment): string | undefined {
+  const [address, ...surplus] = addressesOf(variables, 'QUORATE_ADDRESS') ?? [];
+  if (surplus.length === 0) return address;
+  throw invalid('QUORATE_ADDRESS must be one HOST:PORT: list all nodes in QUORATE_PEERS');
 }
 
 function addressesOf(variables: Environment, name: string): string[] | undefined {

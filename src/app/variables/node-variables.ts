@@ -7,7 +7,9 @@ import { DECLARATIONS, readNodeOptions } from '../node-options/declarations.ts';
 import type { NodeOptions } from '../options.ts';
 
 /** The options that come from variables. */
-export type NodeExtras = Partial<Omit<NodeOptions, 'dir' | 'address' | 'peers' | 'tls'>>;
+export type NodeExtras = Partial<
+  Omit<NodeOptions, 'dir' | 'address' | 'peers' | 'tls' | 'replica'>
+>;
 type Variables = Readonly<Record<string, string | undefined>>;
 
 interface NodeVariable {

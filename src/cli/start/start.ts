@@ -10,6 +10,7 @@ import {
   type LogRecord,
   type NodeOptions,
   type QuorateNode,
+  type ReplicaOptions,
   readNodeOptions,
   recordText,
   startWatchingNode,
@@ -33,7 +34,10 @@ const INITIAL_DATA_WAIT_MS = 5_000;
 const FORCED_EXIT_MS = 3_000;
 const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
-type NodeLocation = Pick<NodeOptions, 'dir' | 'address' | 'encryptionKey'>;
+type NodeLocation =
+  | Pick<NodeOptions, 'dir' | 'address' | 'encryptionKey'>
+  | Pick<ReplicaOptions, 'dir' | 'address' | 'replica'>;
+type StartedOptions = Omit<NodeOptions, 'dir' | 'address'> & NodeLocation;
 
 const LOG_OPTIONS: Options = {
   '--log-format text|json': 'format of log lines; default: text',
@@ -69,6 +73,7 @@ export const startCommand: Command = {
     'quorate start --dir data/1 --address 127.0.0.1:9001',
     'quorate start --dir data/2 --address 127.0.0.1:9002 --join 127.0.0.1:9001',
     'quorate start --dir data --address n1:9001 --peers n1:9001,n2:9001,n3:9001 --cert c.pem --key k.pem',
+    'quorate start --replica --join n1:9001,n2:9001,n3:9001 --cert c.pem --key k.pem',
   ],
   run: runStart,
 };
@@ -98,7 +103,7 @@ async function runStart(input: CommandInput): Promise<number> {
     const serves = await Promise.race([isServing(node, options), end.then(() => false)]);
     if (serves) {
       console.log(`quorate: node ${node.id} serves on ${node.address}`);
-      if (!input.has('dir')) printUsageHints(node, options);
+      if (!input.has('dir') && !options.replica) printUsageHints(node, options);
     }
   } catch (error) {
     await node.close({ handover: false });
@@ -116,8 +121,8 @@ async function runStart(input: CommandInput): Promise<number> {
 }
 
 /** Tells a user who gave no --dir where the data is and how to connect. Uses stderr, since scripts parse stdout. */
-function printUsageHints(node: QuorateNode, { dir, http }: NodeOptions): void {
-  console.error(printable(`quorate: the data directory is ${resolve(dir)}`));
+function printUsageHints(node: QuorateNode, { http }: StartedOptions): void {
+  console.error(printable(`quorate: the data directory is ${resolve(DEFAULT_DIRECTORY)}`));
   console.error(
     `quorate: to run SQL, use: ${shellCommand`npx quorate shell -s ${node.address} app`}`,
   );
@@ -133,7 +138,8 @@ function printUsageHints(node: QuorateNode, { dir, http }: NodeOptions): void {
  * data; throws if the cluster never will. An existing member does not wait for its peers, because scripts start nodes
  * one at a time, each when the previous one serves.
  */
-async function isServing(node: QuorateNode, options: NodeOptions): Promise<boolean> {
+async function isServing(node: QuorateNode, options: StartedOptions): Promise<boolean> {
+  if (options.replica) await node.ready({ timeoutMs: Number.POSITIVE_INFINITY });
   const { memberRole } = await node.status();
   await node.joined();
   const getsData = memberRole === undefined && (options.peers ?? options.join) !== undefined;
@@ -182,6 +188,12 @@ function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
  * its peers must be able to reach it, and its data must not depend on the working directory.
  */
 async function locationOf(input: CommandInput): Promise<NodeLocation> {
+  if (input.has('replica'))
+    return {
+      replica: true,
+      dir: input.text('dir'),
+      address: input.parsed('address', checkAddress),
+    };
   const isSingleNode = !['peers', 'join', 'start', 'encrypt'].some((name) => input.has(name));
   const given = (name: string, fallback: string): string =>
     isSingleNode && !input.has(name) ? fallback : input.required(name);
@@ -193,7 +205,7 @@ async function locationOf(input: CommandInput): Promise<NodeLocation> {
   return { dir, address, encryptionKey };
 }
 
-function nodeOptions(input: CommandInput, location: NodeLocation): NodeOptions {
+function nodeOptions(input: CommandInput, location: NodeLocation): StartedOptions {
   if (input.positionals.length > 0)
     throw new UsageError(`unexpected argument "${input.positionals[0]}"`);
   return { ...readNodeOptions(input), ...location };

@@ -16,6 +16,8 @@ import type {
   LongQueue,
   MismatchReport,
   ProfileReport,
+  ReplicaLag,
+  ReplicaReport,
   SpaceReport,
   WorkProgress,
 } from '../../common/metrics/public.ts';
@@ -70,6 +72,10 @@ export interface NodeStatusReport {
   readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** Why the node's recent `lease` reads got no lease, and so cost as much as `linearizable` ones. */
   readonly noLeaseReason?: string | undefined;
+  /** Set on a node with the option `replica`. */
+  readonly replica?: ReplicaReport | undefined;
+  /** On the leader: the nodes with the option `replica` to which it sends the log; undefined = none. */
+  readonly replicas?: readonly ReplicaLag[] | undefined;
   /** On the leader: the transactions that have kept other writes waiting for several seconds. */
   readonly blockers?: readonly ActivityEntry[] | undefined;
   /** On the leader: the databases whose writes wait for several seconds, or time out, behind many holders in turn. */

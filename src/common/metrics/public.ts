@@ -314,3 +314,24 @@ export interface ConflictEntry {
   /** Time since the latest conflict. */
   readonly agoMs: number;
 }
+
+/** The state of a node with the option `replica`. */
+export interface ReplicaReport {
+  /**
+   * 'current': it answers reads itself. 'copying': it is catching up, and forwards them meanwhile. 'forwarding': the leader
+   * sends it no data. 'cut-off': it reaches no leader.
+   */
+  readonly state: 'current' | 'copying' | 'forwarding' | 'cut-off';
+  /** Why it is in one of the last two states; otherwise ''. */
+  readonly reason: string;
+}
+
+/** A replica as the leader sees it. */
+export interface ReplicaLag {
+  readonly id: bigint;
+  readonly address: string;
+  /** A 'slow' one gets no read lease, since writes would have to wait for it. A 'silent' one is soon forgotten. */
+  readonly state: 'following' | 'copying' | 'slow' | 'silent';
+  /** Number of log entries that it lacks. */
+  readonly lag: number;
+}

@@ -1,4 +1,4 @@
-export { LOCK_NAME } from './directory-lock/directory-lock.ts';
+export { LOCK_NAME, lockDirectory } from './directory-lock/directory-lock.ts';
 export * from './directory-lock/directory-user.ts';
 export * from './disk/disk.ts';
 export { type DiskSpace, diskSpace, diskSpaceSync } from './disk/free-space.ts';

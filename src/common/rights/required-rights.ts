@@ -53,6 +53,7 @@ export const REQUIRED_RIGHTS = {
     scrub: 'administer',
     who: 'administer',
     confirm: 'administer',
+    follow: 'administer',
     member: 'administer',
     progress: 'administer',
   } satisfies Table<Exclude<ReceivedRequest['type'], 'run'>>,

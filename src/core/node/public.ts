@@ -17,6 +17,8 @@ import type {
   LongQueue,
   MismatchReport,
   ProfileReport,
+  ReplicaLag,
+  ReplicaReport,
   SpaceReport,
   WorkProgress,
 } from '../../common/metrics/public.ts';
@@ -85,6 +87,10 @@ export interface NodeStatus extends ProgramReport {
   readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** Why the node's recent `lease` reads got no lease, and so cost as much as `linearizable` ones. */
   readonly noLeaseReason?: string | undefined;
+  /** Set on a node with the option `replica`. */
+  readonly replica?: ReplicaReport | undefined;
+  /** On the leader: the nodes with the option `replica` to which it sends the log; undefined = none. */
+  readonly replicas?: readonly ReplicaLag[] | undefined;
   /** @internal The capability bits of each other member whose software this node knows, by id. C dqlite has none. */
   readonly memberAbilities?: Readonly<Record<string, number>> | undefined;
   /** On the leader: the transactions that have kept other writes waiting for several seconds. */

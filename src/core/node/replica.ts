@@ -118,6 +118,11 @@ export interface Staleness {
   readonly staysDetached: boolean;
 }
 
+interface CopyingNode extends ApplyingNode {
+  /** See `Subscription`; undefined on a member. */
+  readonly subscription?: { readonly isCurrent: boolean; readonly isUnusable: boolean } | undefined;
+}
+
 export class Replica {
   readonly outcomes = new OutcomeTracker();
   readonly applyQueue: ApplyQueue;
@@ -132,7 +137,7 @@ export class Replica {
   readonly #freshness = new Freshness();
   /** Proven age of the data, from the leader's read-index replies or this node's own confirmations of leadership. */
   readonly #proof = new Freshness();
-  readonly #node: ApplyingNode;
+  readonly #node: CopyingNode;
   /** Highest commit index that a leader has sent. */
   #leaderCommit = 0;
   /** The log index at which a leader has last listed this node as a spare. */
@@ -143,7 +148,7 @@ export class Replica {
   #catchUp: Work | undefined;
 
   /** `state` is the snapshot from which the state machine starts, if any. */
-  constructor(node: ApplyingNode, state: SnapshotInfo | undefined) {
+  constructor(node: CopyingNode, state: SnapshotInfo | undefined) {
     const index = state?.index ?? logIndex(0);
     this.applyQueue = new ApplyQueue(node, index);
     this.applied = new IndexWaiters(index, () => this.applyQueue.flush());
@@ -183,7 +188,9 @@ export class Replica {
    * member never gets the entry that demotes it, so its own log counts only once it is as new as the leader's word.
    */
   isDetached(): boolean {
-    if (this.#node.raft.role === 'leader') return false;
+    const { raft, subscription } = this.#node;
+    if (subscription !== undefined) return !subscription.isCurrent;
+    if (raft.role === 'leader') return false;
     const role = this.#ownRole();
     return role === undefined || role === 'spare' || this.applied.index < this.#spareAt;
   }
@@ -233,7 +240,9 @@ export class Replica {
     const committed = Math.max(this.#node.raft.commit, this.#leaderCommit);
     const ageMs = this.#node.options.clock.now() - this.#freshness.at(applied);
     const isDetached = this.isDetached();
-    const staysDetached = isDetached && (this.#staysSpare || this.#ownRole() === undefined);
+    const staysDetached =
+      this.#node.subscription?.isUnusable ??
+      (isDetached && (this.#staysSpare || this.#ownRole() === undefined));
     return { applied, ageMs, lag: Math.max(0, committed - applied), isDetached, staysDetached };
   }
 

@@ -25,7 +25,7 @@ export function nodeStatus(
     memberRole: parts.isSpare ? 'spare' : role,
     term: raft.term,
     // Stand-bys also report the leader to Quorate clients; in plain dqlite only voters do.
-    leader: parts.changes.isTransferring ? undefined : parts.leader,
+    leader: parts.changes.isTransferring ? undefined : (parts.subscription ?? parts).leader,
     members,
     lastIndex: raft.log.lastIndex,
     lastTerm: raft.log.termOf(raft.log.lastIndex),
@@ -45,6 +45,8 @@ export function nodeStatus(
     health: parts.health.own(),
     unreachableVoters: parts.voterReach.unreachable(),
     noLeaseReason: noLeaseReason(parts),
+    replica: parts.subscription?.report(),
+    replicas: parts.subscribers.report(),
     memberAbilities: parts.otherMembers.abilities,
     blockers: parts.router.context.activity.blockers(),
     longQueues: parts.router.context.activity.longQueues(),

@@ -1,11 +1,14 @@
 import type { LogIndex, NodeId } from '../../common/base/index.ts';
 import type { MembershipChange } from './contract.ts';
 import type { Progress } from './progress.ts';
+import type { Subscriber } from './subscriber.ts';
 
 /** State that a node has only while it leads. */
 export class Leadership {
   readonly progress = new Map<NodeId, Progress>();
-  /** Members that receive the log: voters, stand-bys, and a spare that is being promoted. */
+  /** The replicas among `progress`. They are in no configuration, so no leader of any release can count them. */
+  readonly subscribers = new Map<NodeId, Subscriber>();
+  /** Nodes that receive the log: voters, stand-bys, a spare that is being promoted, and replicas. */
   followers: readonly Progress[] = [];
   /** Index of this leader's first entry. Older entries are committed only together with it (thesis §3.6.2). */
   readonly firstIndex: LogIndex;

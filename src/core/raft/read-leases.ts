@@ -30,11 +30,13 @@ export function partners(raft: RaftState): readonly Member[] {
 
 /**
  * Makes the promise on which a partner's read lease rests: no commit may bypass it (M26). A follower takes the request
- * for a heartbeat, after which it refuses votes anyway. A leader enters the follower as a lease holder.
+ * for a heartbeat, after which it refuses votes anyway. A leader enters the follower or replica as a lease holder.
  */
 export function onLeaseRequested(raft: RaftState, peer: NodeId): void {
-  if (!partners(raft).some(({ id }) => id === peer)) return;
   const { leadership, leaseHolders } = raft;
+  const subscriber = leadership?.subscribers.get(peer);
+  if (subscriber === undefined && !partners(raft).some(({ id }) => id === peer)) return;
+  if (subscriber?.lags(raft.now)) return;
   if (leadership === undefined) {
     raft.resetElectionTimer();
     raft.leaderHeardAt = raft.now;
@@ -43,13 +45,43 @@ export function onLeaseRequested(raft: RaftState, peer: NodeId): void {
   const lacksSince = leadership.progress.get(peer)?.lacksEntriesSince(raft.log.lastIndex, raft.now);
   if (lacksSince === undefined || raft.now - lacksSince > LAG_MS) return;
   // Counting from the oldest unacknowledged entry bounds its wait, even if the holder's disk has stalled.
-  const until = lacksSince + raft.promiseMs;
+  const until = Math.min(lacksSince + raft.promiseMs, promiseLimit(raft, peer));
+  if (until <= raft.now) return;
+  if (subscriber !== undefined)
+    raft.replicasPromisedUntil = Math.max(raft.replicasPromisedUntil, until);
   leaseHolders.set(peer, Math.max(until, leaseHolders.get(peer) ?? until));
+}
+
+/**
+ * Returns how far a leader's promise to `peer` may reach. The other two voters can elect a leader without a replica, so
+ * that gets only what is left of this leader's own lease (R13), and nothing during a handover, which waits for it (R14).
+ */
+function promiseLimit(raft: RaftState, peer: NodeId): number {
+  const { leadership } = raft;
+  if (leadership?.subscribers.has(peer) !== true) return Number.POSITIVE_INFINITY;
+  const mayShare = canConfirmWithPartner(raft) && raft.transfer === undefined;
+  return mayShare ? leasedUntil(raft) : Number.NEGATIVE_INFINITY;
+}
+
+/** See `Raft.leasedUntil`. */
+export function leasedUntil(raft: RaftState): number {
+  const { leadership, followerLease } = raft;
+  const lease = leadership === undefined ? followerLease : leadership.lease;
+  if (lease?.configurationIndex !== raft.configurations.index) return Number.NEGATIVE_INFINITY;
+  const holds =
+    leadership === undefined
+      ? followerLease?.term === raft.term && !raft.quarantined
+      : leadership.timeoutNow.size === 0 && raft.isVoter;
+  return holds ? lease.until : Number.NEGATIVE_INFINITY;
 }
 
 /** Returns when this node's promise to a partner ends. */
 export function promisedUntil(raft: RaftState, peer: NodeId): number {
-  if (raft.role === 'leader') return raft.leaseHolders.get(peer) ?? Number.NEGATIVE_INFINITY;
+  if (raft.role === 'leader')
+    return Math.min(
+      raft.leaseHolders.get(peer) ?? Number.NEGATIVE_INFINITY,
+      promiseLimit(raft, peer),
+    );
   return raft.leaderHeardAt + Math.min(raft.shortTimeoutMs, raft.promiseMs);
 }
 

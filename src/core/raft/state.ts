@@ -120,6 +120,8 @@ export class RaftState {
    * leadership, and the holder's restart or removal.
    */
   readonly leaseHolders = new Map<NodeId, number>();
+  /** When the last of the promises to replicas ends (R14). */
+  replicasPromisedUntil = Number.NEGATIVE_INFINITY;
   followerLease: FollowerLease | undefined;
   deferredVote: DeferredVote | undefined;
 

@@ -46,7 +46,7 @@ export class ClusterAccess {
   async #open(): Promise<{ source: QuorateNode | ClusterClient; watch: LeaderWatch }> {
     const { node: wanted, servers } = this.#settings;
     const node = wanted && (await this.#start(wanted));
-    if (wanted !== undefined && node === undefined) {
+    if (wanted !== undefined && !wanted.replica && node === undefined) {
       await checkAddress(wanted);
       takeOverNode(wanted.dir, () => this.#start(wanted), this.#closing.signal).catch(
         () => undefined,
@@ -56,7 +56,7 @@ export class ClusterAccess {
     return { source, watch: new LeaderWatch(source.cluster, servers) };
   }
 
-  #start(node: NodeSettings): Promise<QuorateNode | undefined> {
+  #start(node: NonNullable<Settings['node']>): Promise<QuorateNode | undefined> {
     const options = { ...node, signal: this.#closing.signal, log };
     const share = (replica: SharedReplica): void => {
       this.#replica = replica;

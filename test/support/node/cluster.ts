@@ -62,6 +62,7 @@ export class Process {
   store = new FakeStore();
   electionTimeoutMs = 100;
   raftLogFormat: NodeOptions['raftLogFormat'];
+  replicaOf: NodeOptions['replicaOf'];
   /** Error of the wall clock. */
   wallOffsetMs = 0;
   /** With SQLite: the pages of the databases. */
@@ -185,6 +186,7 @@ export class Cluster {
           electionTimeoutMs: process.electionTimeoutMs,
           heartbeatMs: this.heartbeatMs,
           raftLogFormat: process.raftLogFormat,
+          replicaOf: process.replicaOf,
           promiseMs: this.promiseMs,
           snapshot: this.snapshot,
           limits: this.limits,

@@ -23,6 +23,7 @@ import { RetryingDisk } from '../files/retrying-disk.ts';
 import { Shortages } from '../files/shortages.ts';
 import { systemClock } from '../timers/clock.ts';
 import { RealDiskFile } from './real-disk-file.ts';
+import { UnsyncedDisk } from './unsynced-disk.ts';
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR, S_IFDIR, S_IFMT, S_IFREG } = fs.constants;
 const FLAGS = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL };
@@ -37,6 +38,8 @@ export interface DiskOptions {
   readonly existing?: boolean;
   /** Text of a key file; undefined = the directory is not encrypted. */
   readonly encryptionKey?: string | undefined;
+  /** True if the files need not survive this process. */
+  readonly skipsSyncs?: boolean | undefined;
 }
 
 /**
@@ -49,7 +52,11 @@ export async function openDisk(path: string, options: DiskOptions = {}): Promise
   if (!info.isDirectory()) throw new DiskError('ENOTDIR', `${path} is not a directory`);
   const { log = silent } = options;
   const disk = new RetryingDisk(new RealDisk(path, log), systemClock, log);
-  return await withKeys(disk, options.encryptionKey, options.existing);
+  return await withKeys(
+    options.skipsSyncs ? new UnsyncedDisk(disk) : disk,
+    options.encryptionKey,
+    options.existing,
+  );
 }
 
 /**

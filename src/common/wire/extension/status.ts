@@ -117,6 +117,19 @@ export const STATUS_FIELDS = {
   commitAheadMs: optional(count),
   unreachableVoters: optional(listOf(id)),
   noLeaseReason: optional(text()),
+  replica: optional(
+    objectOf({ state: oneOf('current', 'copying', 'forwarding', 'cut-off'), reason: text() }),
+  ),
+  replicas: optional(
+    listOf(
+      objectOf({
+        id,
+        address: text(),
+        state: oneOf('following', 'copying', 'slow', 'silent'),
+        lag: count,
+      }),
+    ),
+  ),
   blockers: optional(ACTIVITY_ENTRIES),
   longQueues: optional(
     listOf(

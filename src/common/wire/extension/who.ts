@@ -36,6 +36,12 @@ export const FROM_DQLITE = 1024n;
 /** Capability bit: the node can finish or remove the tables in which an online migration fills an index in key order. */
 export const SORTED_FILL = 2048n;
 
+/** Set beside `ABILITIES` by a node that answers Follow. Only the leader needs this. */
+export const SERVES_REPLICAS = 4096n;
+
+/** Set beside `ABILITIES` by a replica. */
+export const IS_REPLICA = 8192n;
+
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning.

@@ -30,6 +30,7 @@ interface MonitoredNode extends NodeContext {
   readonly epochs: { readonly isActive: boolean };
   readonly fullDisk: { report(): void };
   readonly voterReach: { check(): void };
+  readonly subscribers: { check(): void };
   readonly succession: { check(isDiskStalled: boolean): Promise<void> };
 }
 
@@ -138,12 +139,13 @@ export class HealthMonitor {
   }
 
   #check(): void {
-    const { options, succession, voterReach, replica, fullDisk } = this.#node;
+    const { options, succession, voterReach, subscribers, replica, fullDisk } = this.#node;
     this.#askLeader();
     fullDisk.report();
     if (options.clock.now() - this.#disk.syncedAt >= DISK_IDLE_MS) this.#probeDisk();
     succession.check(this.#isDiskStalled).catch((error: unknown) => this.#node.fatal(error));
-    voterReach.check();
+    if (options.replicaOf === undefined) voterReach.check();
+    subscribers.check();
     replica.applied.sweep();
   }
 

@@ -4,8 +4,10 @@ import {
   ALLOWS_FORMAT_2,
   commitTimeOf,
   FROM_DQLITE,
+  IS_REPLICA,
   isDelta,
   READS_FORMAT_2,
+  SERVES_REPLICAS,
   stampCommitTime,
 } from '../../../common/wire/index.ts';
 import { type FormatRecord, storeFormatRecord } from '../../log/index.ts';
@@ -54,7 +56,8 @@ export class LogFormat {
   get abilities(): bigint {
     const { raftLogFormat = this.#isFromDqlite ? 1 : 2 } = this.#node.options;
     const origin = this.#isFromDqlite ? FROM_DQLITE : 0n;
-    return ABILITIES | origin | (raftLogFormat === 2 ? ALLOWS_FORMAT_2 : 0n);
+    const kind = this.#node.options.replicaOf === undefined ? SERVES_REPLICAS : IS_REPLICA;
+    return ABILITIES | kind | origin | (raftLogFormat === 2 ? ALLOWS_FORMAT_2 : 0n);
   }
 
   /** On a leader that writes commit times: how far the newest one is ahead of its clock; undefined = it is not. */

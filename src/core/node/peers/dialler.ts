@@ -27,10 +27,13 @@ export class PeerDialler {
    * since two members may have swapped addresses. Rejects if the node is not found (M20).
    */
   async open(id: NodeId, address: string): Promise<Connection> {
-    const { found, connection } = await this.#greet(id, address);
+    // The address of a replica that has gone is soon given to something else.
+    const mustAnswer = this.#node.raft.subscriber(id) !== undefined;
+    const { found, connection } = await this.#greet(id, address, mustAnswer);
     if (found === id) return this.#introduce(connection);
     if (found === undefined) {
       connection.destroy();
+      if (mustAnswer) throw new Error(`the replica at ${address} does not answer`);
       return this.#openUnasked(address);
     }
     const isMember = this.#node.isMember(id);
@@ -47,11 +50,12 @@ export class PeerDialler {
   async #greet(
     id: NodeId,
     address: string,
+    mustAnswer = false,
   ): Promise<{ readonly found: NodeId | undefined; readonly connection: Connection }> {
     const { timers, oldCopyCheck, otherMembers, cluster } = this.#node;
     const target = probeTarget(this.#node, address);
     // Wait only briefly, since old C dqlite nodes never answer. A peer that has answered before gets the full time.
-    const answerMs = this.greeted.has(id) ? target.answerMs : timers.heartbeatMs;
+    const answerMs = mustAnswer || this.greeted.has(id) ? target.answerMs : timers.heartbeatMs;
     const { answer, connection } = await greet({ ...target, answerMs }, oldCopyCheck.question);
     const isOlder = otherMembers.met(address, answer);
     const who = answer.kind === 'quorate' ? answer.who : undefined;

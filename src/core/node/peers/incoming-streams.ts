@@ -52,6 +52,7 @@ interface ReceivingNode extends Omit<SendingNode, 'snapshots'> {
     takeReceiver(): SnapshotReceiver | undefined;
     noticed(from: NodeId, notice: PeerNotice): void;
   };
+  readonly subscription: { hasAsked(leader: Peer): boolean } | undefined;
   onLeaderContact(): void;
 }
 
@@ -74,9 +75,10 @@ export class IncomingStreams {
 
   /** Limits the number of streams, whatever ids peers claim: closes the oldest to make room for `id`'s new one. */
   #closeExcess(id: NodeId): void {
+    const { transport } = this.#node;
     const own = this.#of(id);
-    const nonMembers = [...this.#streams].filter(({ from }) => !this.#node.isMember(from.id));
-    const hasTooManyNonMembers = !this.#node.isMember(id) && nonMembers.length > NON_MEMBERS;
+    const nonMembers = [...this.#streams].filter(({ from }) => !transport.isExpected(from.id));
+    const hasTooManyNonMembers = !transport.isExpected(id) && nonMembers.length > NON_MEMBERS;
     if (own.length <= STREAMS_PER_PEER && !hasTooManyNonMembers) return;
     const [oldest] = own.length > STREAMS_PER_PEER ? own : nonMembers;
     this.#streams.delete(oldest);
@@ -157,7 +159,8 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   // — whether to accept the peer's messages —
 
   #isKnown(): boolean {
-    const { raft, transport, cluster } = this.#node;
+    const { raft, transport, cluster, subscription } = this.#node;
+    if (subscription?.hasAsked(this.from)) return true;
     const { id, address } = this.from;
     return !cluster.isForeign(id) && (raft.knows(id, address) || transport.mayBeAt(id, address));
   }

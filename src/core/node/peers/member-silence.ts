@@ -15,7 +15,7 @@ interface ListeningNode extends NodeContext {
   readonly oldCopyCheck: { readonly question: WhoRequest };
 }
 
-/** Called on the leader: waits for a sign of life from a member's node, and returns true if none comes in time. */
+/** Called on the leader: waits for a sign of life from a member or replica, and returns true if none comes in time. */
 export async function staysSilent(node: ListeningNode, id: NodeId): Promise<boolean> {
   const { clock } = node.options;
   const since = clock.now();
@@ -27,9 +27,10 @@ export async function staysSilent(node: ListeningNode, id: NodeId): Promise<bool
   };
   for (let waitedMs = STEP_MS; ; waitedMs += STEP_MS) {
     await pause(clock, STEP_MS);
-    const member = node.members.find((each) => each.id === id);
+    const subscriber = node.raft.subscriber(id);
+    const member = subscriber ?? node.members.find((each) => each.id === id);
     if (member === undefined || !node.isLeader) return false;
-    const heardAt = node.raft.followers.find((each) => each.id === id)?.heardAt;
+    const heardAt = (subscriber ?? node.raft.followers.find((each) => each.id === id))?.heardAt;
     if (hasAnswered || (heardAt !== undefined && heardAt >= since)) return false;
     if (waitedMs >= limitMs) return true;
     if (waitedMs === ASK_MS) void ask(member.address);

@@ -84,7 +84,8 @@ export class OldCopyCheck {
 
   /** Whether node `id` has asked for this process's identity, which lets it detect an old copy of this node later. */
   wasAskedBy(id: NodeId): boolean {
-    return this.#askers.has(id);
+    // Nobody asks a replica, which never starts twice on a directory.
+    return this.#askers.has(id) || this.#node.options.replicaOf !== undefined;
   }
 
   stop(): void {

@@ -45,6 +45,7 @@ export interface AskingNode extends NodeContext {
     /** Whether a member knows of this node's newest start, because it has asked who this node is. */
     wasAskedBy(id: NodeId): boolean;
   };
+  readonly subscribers: { abilitiesOf(id: NodeId): bigint | undefined };
   answered(answer: WhoResponse, address: string): void;
   announceMembers(): void;
 }
@@ -95,9 +96,10 @@ export class OtherMembers {
     return (withReports(this.last(id)).abilities & ability) === ability;
   }
 
-  /** Whether the member has reported this ability to this node. Only that decides what may be sent to it (M32). */
+  /** Whether a member or replica has reported this ability to this node. Only that decides what may be sent to it (M32). */
   can(id: NodeId, ability: bigint): boolean {
-    return ((this.last(id)?.abilities ?? 0n) & ability) === ability;
+    const abilities = this.last(id)?.abilities ?? this.#node.subscribers.abilitiesOf(id) ?? 0n;
+    return (abilities & ability) === ability;
   }
 
   /** Whether the member has been asked which software it runs, and has either answered or timed out. */

@@ -1,7 +1,8 @@
 import { type Member, type Role, sameAddress } from '../../../common/base/index.ts';
+import { IS_REPLICA } from '../../../common/wire/index.ts';
 import type { Peer } from '../../raft/index.ts';
+import { askMembers } from './ask-members.ts';
 import type { DiallingNode } from './dialler.ts';
-import { askMembers } from './members-up-to-build-1.ts';
 import { probeTarget } from './probe.ts';
 
 /**
@@ -20,6 +21,8 @@ export async function askRole(node: DiallingNode, whom: Peer): Promise<Role | 'n
     return isTaken(members, whom) ? 'none' : roleAmong(members, options);
   }
   const { who } = answer;
+  // A replica is only answering a leader that has forgotten it.
+  if ((who.abilities & IS_REPLICA) !== 0n) return undefined;
   // The address now belongs to a different node, or to a node of another cluster.
   if (answer.id !== whom.id || cluster.differs(who.cluster)) return 'none';
   if (who.configurationIndex < raft.configurations.committedIndex) return 'none';

@@ -97,11 +97,16 @@ export class Transport {
     return named === undefined || sameAddress(named, address);
   }
 
+  /** Whether the node is a member, or a replica of this leader. The limits for non-members do not apply to those. */
+  isExpected(id: NodeId): boolean {
+    return this.#node.isMember(id) || this.#node.raft.subscriber(id) !== undefined;
+  }
+
   /** Closes connections to non-members. Keeps the leader's, since the members in its snapshot may not include it. */
   configured(): void {
     const { leader } = this.#node;
     for (const [id, peer] of this.peers) {
-      if (!this.#node.isMember(id) && id !== leader?.id) this.#drop(id, peer);
+      if (!this.isExpected(id) && id !== leader?.id) this.#drop(id, peer);
     }
   }
 
@@ -132,7 +137,7 @@ export class Transport {
 
   /** Limits the memory for non-members, since any sender can claim any id and address. */
   #boundNonMembers(): void {
-    const nonMembers = [...this.peers].filter(([id]) => !this.#node.isMember(id));
+    const nonMembers = [...this.peers].filter(([id]) => !this.isExpected(id));
     for (const [id, peer] of nonMembers.slice(0, -NON_MEMBERS)) this.#drop(id, peer);
   }
 }

@@ -21,7 +21,10 @@ test.each([
   onTestFinished(() => link.mockRestore());
   const shared = new SharedReadState(clock);
   const partners = [{ id: 2n, address: '10.0.0.2:9000' }];
-  shared.setQuorum({ term: term(5), id: 1n, cluster: '', isLeader: true, partners }, logIndex(9));
+  shared.setQuorum(
+    { term: term(5), id: 1n, cluster: '', isLeader: true, isReplica: false, partners },
+    logIndex(9),
+  );
   const answered = vi.fn();
   new OtherVoter({ clock } as LinkPlatform, shared).ask(shared.read().quorum, false, answered);
   expect(answered.mock.calls).toEqual([[isProof ? answer : undefined]]);

@@ -25,6 +25,7 @@ export class OtherVoter {
    * that voter is in this node's term, and this node's term, leader and configuration have not changed meanwhile.
    */
   ask(quorum: ReadQuorum | undefined, wantsLease: boolean, answered: VoterCallback): boolean {
+    if (quorum?.isReplica && !wantsLease) return false;
     if (quorum !== this.#quorum) this.#adopt(quorum);
     if (quorum === undefined) return false;
     const now = this.#platform.clock.now();

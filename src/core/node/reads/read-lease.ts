@@ -1,4 +1,4 @@
-import { logIndex, pause, type Timer, term } from '../../../common/base/index.ts';
+import { logIndex, type NodeId, pause, type Timer, term } from '../../../common/base/index.ts';
 import type { Proof } from '../../../common/paths/index.ts';
 import type { ConfirmRequest, ConfirmResponse } from '../../../common/wire/index.ts';
 import { SharedReadState } from '../shared-reads/shared-read-state.ts';
@@ -78,16 +78,27 @@ export class ReadLease {
     this.#node.counters.leasedReads += this.#shared.takeLeasedReads();
   }
 
-  /** Answers another voter at once. */
+  /** Answers another voter or a replica at once. */
   answer({ asker, voter, cluster, wantsLease }: ConfirmRequest): ConfirmResponse {
     const { raft, consensus, options } = this.#node;
-    const isPartner = this.#shared.read().quorum?.partners.some(({ id }) => id === asker);
-    if (isPartner !== true || voter !== raft.id || this.#node.cluster.differs(cluster))
-      return REFUSAL;
+    if (voter !== raft.id || this.#node.cluster.differs(cluster)) return REFUSAL;
+    if (!this.#mayAnswer(asker, wantsLease)) return REFUSAL;
     if (!wantsLease) return { term: raft.term, commit: raft.commit, promiseMs: 0 };
     consensus.step({ kind: 'lease-requested', peer: asker });
     const promiseMs = Math.max(0, Math.floor(raft.promisedUntil(asker) - options.clock.now()));
     return { term: raft.term, commit: raft.commit, promiseMs };
+  }
+
+  #mayAnswer(asker: NodeId, wantsLease: boolean): boolean {
+    const { quorum } = this.#shared.read();
+    if (quorum === undefined || quorum.isReplica) return false;
+    if (quorum.partners.some(({ id }) => id === asker)) return true;
+    // The word of a leader alone confirms no read, since it may have been deposed (M37).
+    if (!wantsLease || this.#node.raft.subscriber(asker) === undefined) return false;
+    // A replica's lease rests on this leader's own. Unlike Raft, the shared state notices if the host was suspended.
+    this.#shared.wantLease();
+    if (this.#timer === undefined) this.stepped();
+    return this.#shared.leased() !== undefined;
   }
 
   /** Gives up the lease for good. Resolves when the leader's promise has ended, so that no write waits for this node. */

@@ -82,14 +82,19 @@ export class ReadStateWriter {
 
   #quorum(): ReadQuorum | undefined {
     const { raft, otherMembers, cluster, stopping } = this.#node;
-    const { term, id, partners } = raft;
+    const { term, id, configurations } = raft;
+    const isReplica = this.#node.options.replicaOf !== undefined;
+    const partners =
+      isReplica && raft.canConfirmWithPartner
+        ? configurations.current.members.filter((member) => member.id === raft.leader)
+        : raft.partners;
     const isLeader = raft.role === 'leader';
     // Only the leader knows the abilities of all members. A follower relies on it to refuse while any lacks this one.
     const isKnown = isLeader
       ? otherMembers.allCan(READ_LEASES)
       : otherMembers.can(raft.leader, READ_LEASES);
     if (stopping || partners.length === 0 || !isKnown) return undefined;
-    return { term, id, cluster: cluster.name, isLeader, partners };
+    return { term, id, cluster: cluster.name, isLeader, isReplica, partners };
   }
 
   /** Publishes a new index. The pages of the new entries are listed only while a lease is published. */

@@ -16,6 +16,8 @@ const FIELDS = {
   id: U64,
   cluster: IDENTIFIER,
   isLeader: flag(8),
+  /** A replica makes no majority with the leader, and may only ask it for a lease (M37). */
+  isReplica: flag(8),
   /** The leader, or on the leader the two other voters. */
   partners: listOf(struct({ id: U64, address: STRING })),
 };

@@ -9,6 +9,7 @@ const QUORUM: ReadQuorum = {
   id: 2n ** 63n,
   cluster: 'ab'.repeat(16),
   isLeader: true,
+  isReplica: false,
   partners: [
     { id: 2n, address: 'b'.repeat(255) },
     { id: 3n, address: 'c'.repeat(255) },

@@ -58,7 +58,7 @@ export class Snapshots {
     this.#recovered = node.raft.log.lastIndex;
     this.#taker = new SnapshotTaker(node, {
       archivedTo: () => this.scrubber.archivedTo(),
-      isSending: () => node.raft.followers.some(({ state }) => state === 'snapshot'),
+      isSending: () => node.raft.isSendingSnapshot,
       shrunk: () => this.#checkpointer.shorten(),
     });
     this.#checkpointer = new Checkpointer(node, this.#taker);
@@ -85,6 +85,10 @@ export class Snapshots {
       if (transfer !== undefined && transfer.index + 1 < this.#node.log.firstIndex)
         transfer.abort();
     }
+  }
+
+  abortSending(to: NodeId): void {
+    this.#sending.get(to)?.abort();
   }
 
   prepareRestart(): Promise<void> {
@@ -122,8 +126,8 @@ export class Snapshots {
 
   /** Sends a snapshot to a member that the delta at `index` does not fit (M33), or takes one, and the member asks again. */
   #repair(id: NodeId, index: number): void {
-    const { members, isLeader, replica, log, mismatch } = this.#node;
-    const member = members.find((each) => each.id === id);
+    const { members, raft, isLeader, replica, log, mismatch } = this.#node;
+    const member = members.find((each) => each.id === id) ?? raft.subscriber(id);
     if (member === undefined || !isLeader || replica.applied.index < index) return;
     mismatch.found(index);
     if ((log.snapshot?.index ?? 0) < index) this.#taker.makeDue();
@@ -134,16 +138,24 @@ export class Snapshots {
   async send(to: NodeId, address: string): Promise<void> {
     if (this.#sending.has(to)) return;
     this.#sending.set(to, undefined);
-    const { log } = this.#node;
+    const { log, raft } = this.#node;
     const sent = log.snapshot;
+    const isReplica = raft.subscriber(to) !== undefined;
+    const opened = (transfer: Transfer): void => {
+      this.#sending.set(to, transfer);
+      if (isReplica && raft.subscriber(to) === undefined) transfer.abort();
+    };
     let ok = false;
     try {
-      await sendSnapshot(this.#node, to, address, (transfer) => this.#sending.set(to, transfer));
+      await sendSnapshot(this.#node, to, address, opened);
       ok = true;
     } catch (error) {
-      reportFailure(this.#node, `a snapshot could not be sent to ${address}`, error);
+      const isDamaged = error instanceof QuorateError && error.code === 'LOG_DAMAGED';
+      // A replica may go at any time, and reports its own problems.
+      if (isDamaged || !isReplica)
+        reportFailure(this.#node, `a snapshot could not be sent to ${address}`, error);
       // The snapshot is damaged, which a start from the page file does not detect. Take a new one for the next attempt.
-      if (error instanceof QuorateError && error.code === 'LOG_DAMAGED') this.#taker.makeDue();
+      if (isDamaged) this.#taker.makeDue();
     }
     this.#sending.delete(to);
     if (log.snapshot !== sent) this.#taker.removePrevious();

@@ -395,6 +395,9 @@ export class ExtensionSession {
           json: statusJson(visibleStatus(services.status(), this.output.caller.rights)),
         });
         return;
+      case 'follow':
+        this.#send({ ...services.follow(request), type: 'follow', request: id });
+        return;
       case 'who':
         this.#send({ ...services.who(request), type: 'who', request: id });
         return;

@@ -13,6 +13,7 @@ export function visibleStatus(status: NodeStatus, rights: Rights): NodeStatus {
     address: status.address,
     role: status.role,
     memberRole: status.memberRole,
+    replica: status.replica,
     term: status.term,
     leader: status.leader,
     members: status.members,

@@ -2,9 +2,10 @@ import type { Member } from '../../../common/base/index.ts';
 import { decodeClientResponse, encodeClientRequest } from '../../../common/wire/index.ts';
 import { askNode, type ProbeTarget } from './probe.ts';
 
-/* Only for nodes that do not answer identity requests: C dqlite, and 0.1.0 build 1. */
-
-/** Returns the members that the node lists; empty = it lists none, or did not answer. Never rejects. */
+/**
+ * Returns the members that the node lists; empty = it lists none, or did not answer. Unlike an identity request, this
+ * also works with C dqlite and 0.1.0 build 1. Never rejects.
+ */
 export async function askMembers(target: ProbeTarget): Promise<readonly Member[]> {
   try {
     const request = encodeClientRequest({ type: 'cluster', format: 1n });

@@ -1,0 +1,72 @@
+import type { Member } from '../../../common/base/index.ts';
+import { decodeClientResponse, encodeClientRequest } from '../../../common/wire/index.ts';
+import type { NodeContext } from '../context.ts';
+import type { LeaderHint } from '../contract.ts';
+import { askMembers } from '../peers/ask-members.ts';
+import { askNode, probeTarget } from '../peers/probe.ts';
+
+/** Called with a node that says that it leads. `isConfigured` = the option `join` has led to it. */
+type Found = (leader: LeaderHint, isConfigured: boolean) => Promise<void>;
+
+/** Looks for the leader on behalf of a replica, with requests that all releases and C dqlite answer. */
+export class LeaderSearch {
+  readonly #node: NodeContext;
+  readonly #servers: readonly string[];
+  readonly #found: Found;
+  /** The addresses that are being asked. Nothing waits for them, so a silent node delays no other. */
+  readonly #asking = new Set<string>();
+  /** The voters, and the node that has listed them. A replica that gets no log cannot learn them from that. */
+  #listed = { by: '', voters: [] as readonly string[] };
+
+  constructor(node: NodeContext, servers: readonly string[], found: Found) {
+    this.#node = node;
+    this.#servers = servers;
+    this.#found = found;
+  }
+
+  askAll(): void {
+    const known = [...this.#servers, ...votersOf(this.#node.members), ...this.#listed.voters];
+    for (const address of known) this.ask(address);
+  }
+
+  ask(address: string): void {
+    this.#visit(address, this.#servers.includes(address), true).catch((error: unknown) =>
+      this.#node.fatal(error),
+    );
+  }
+
+  async #visit(address: string, isConfigured: boolean, mayGoOn: boolean): Promise<void> {
+    if (this.#asking.has(address) || this.#node.stopping) return;
+    this.#asking.add(address);
+    const leader = await this.#leaderNamedBy(address);
+    const leads = leader?.address === address;
+    if (leads) await this.#found(leader, isConfigured);
+    // Only voters name a leader.
+    const knowsTooFew = leader === undefined && this.#listed.by === '';
+    if (leads ? this.#listed.by !== address : knowsTooFew) await this.#learnVoters(address);
+    this.#asking.delete(address);
+    if (mayGoOn && leader !== undefined && !leads)
+      await this.#visit(leader.address, isConfigured, false);
+  }
+
+  async #learnVoters(address: string): Promise<void> {
+    const voters = votersOf(await askMembers(probeTarget(this.#node, address)));
+    if (voters.length > 0) this.#listed = { by: address, voters };
+  }
+
+  async #leaderNamedBy(address: string): Promise<LeaderHint | undefined> {
+    const asked = await askNode(
+      probeTarget(this.#node, address),
+      [encodeClientRequest({ type: 'leader' })],
+      ({ type, body }) => decodeClientResponse(type, body),
+    ).catch(() => undefined);
+    asked?.connection.destroy();
+    const answer = asked?.answer;
+    if (answer?.type !== 'server' || answer.address === '') return undefined;
+    return { id: answer.id, address: answer.address };
+  }
+}
+
+function votersOf(members: readonly Member[]): string[] {
+  return members.filter(({ role }) => role === 'voter').map(({ address }) => address);
+}

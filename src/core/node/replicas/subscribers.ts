@@ -1,0 +1,150 @@
+import { type LogIndex, type NodeId, sameAddress } from '../../../common/base/index.ts';
+import type { ReplicaLag } from '../../../common/metrics/index.ts';
+import { ABILITIES, type FollowRequest, type FollowResponse } from '../../../common/wire/index.ts';
+import type { DiallingNode } from '../peers/dialler.ts';
+import { REPLICA_LIMITS, WAITS_FOR_TURN } from './limits.ts';
+
+interface FeedingNode extends DiallingNode {
+  readonly snapshots: { abortSending(to: NodeId): void };
+  readonly streams: { end(peer: NodeId): void };
+  readonly transport: { configured(): void };
+}
+
+interface Admission extends FollowRequest {
+  readonly at: number;
+  /** The replica counts as copying until it has this entry; 0 = it has needed no copy. */
+  readonly copiesUpTo: LogIndex | 0;
+  hasHadSnapshot: boolean;
+}
+
+/** The replicas to which this leader sends its log. Nothing is stored: they ask each new leader themselves. */
+export class Subscribers {
+  readonly #node: FeedingNode;
+  readonly #admitted = new Map<NodeId, Admission>();
+
+  constructor(node: FeedingNode) {
+    this.#node = node;
+  }
+
+  abilitiesOf(id: NodeId): bigint | undefined {
+    return this.#admitted.get(id)?.abilities;
+  }
+
+  answer(question: FollowRequest): FollowResponse {
+    const { isLeader, timers, raft, oldCopyCheck } = this.#node;
+    const { id, leaves } = question;
+    if (leaves) this.#forget(id, 'a replica has left');
+    const isNew = isLeader && !leaves && !this.#admitted.has(id);
+    const refusal = isNew ? this.#admit(question) : '';
+    return {
+      isLeader,
+      term: raft.term,
+      lastIndex: raft.log.lastIndex,
+      mark: oldCopyCheck.question.start?.mark ?? 0n,
+      heartbeatMs: Math.ceil(timers.heartbeatMs),
+      refusal,
+    };
+  }
+
+  /** Returns why the replica gets no log; '' = it does. */
+  #admit(question: FollowRequest): string {
+    const { raft, consensus, options } = this.#node;
+    const { id, address, commit } = question;
+    const objection = this.#objection(question);
+    if (objection !== undefined) return objection;
+    for (const earlier of this.#admitted.values())
+      if (sameAddress(earlier.address, address)) this.#forget(earlier.id);
+    const { replicas, copies } = REPLICA_LIMITS;
+    if (this.#admitted.size >= replicas)
+      return `the leader already has ${replicas} replicas, which is the limit`;
+    const needsCopy = commit === 0 || raft.log.termOf(commit) === undefined;
+    const copying = [...this.#admitted.values()].filter((each) => this.#isCopying(each));
+    if (needsCopy && copying.length >= copies) return WAITS_FOR_TURN;
+    this.#admitted.set(id, {
+      ...question,
+      at: options.clock.now(),
+      copiesUpTo: needsCopy ? raft.log.lastIndex : 0,
+      hasHadSnapshot: false,
+    });
+    options.logger('info', 'a replica has subscribed to the log', { id, address });
+    consensus.step({ kind: 'subscribed', peer: { id, address } });
+    return '';
+  }
+
+  #objection({ id, address, cluster, abilities }: FollowRequest): string | undefined {
+    const { members, otherMembers, options } = this.#node;
+    const { name } = this.#node.cluster;
+    if (name === '')
+      return 'the cluster supports replicas only from the first election at which all its members run Quorate';
+    if (cluster !== name) return 'this replica belongs to another cluster';
+    if (members.some((member) => member.id === id || sameAddress(member.address, address)))
+      return `the cluster lists a member at ${address}: remove that member, or give this replica another address`;
+    // A replica holds no feature back, so it needs all that the members may use.
+    const used = members
+      .filter((member) => member.id !== options.id)
+      .reduce((all, { id }) => all & (otherMembers.last(id)?.abilities || all), ABILITIES);
+    if ((abilities & used) !== used)
+      return 'this replica runs an older release than the members: upgrade it';
+    return undefined;
+  }
+
+  #isCopying({ id, copiesUpTo }: Admission): boolean {
+    return (this.#node.raft.subscriber(id)?.match ?? 0) < copiesUpTo;
+  }
+
+  /**
+   * Called when Raft wants to send a snapshot, and returns whether to do so. A replica gets one in its turn. If it needs
+   * another, it must ask again, so that a slow one neither occupies the leader nor keeps others from copying.
+   */
+  allowSnapshot(to: NodeId): boolean {
+    const admission = this.#admitted.get(to);
+    if (admission === undefined) return true;
+    const isAllowed = this.#isCopying(admission) && !admission.hasHadSnapshot;
+    admission.hasHadSnapshot = true;
+    if (!isAllowed) this.#forget(to, 'a replica has to copy the data again');
+    return isAllowed;
+  }
+
+  /** Call this about once a second, and when leadership, the members or their abilities have changed. */
+  check(): void {
+    const { raft, options } = this.#node;
+    for (const [id, admission] of this.#admitted) {
+      const subscriber = raft.subscriber(id);
+      if (subscriber === undefined || this.#objection(admission) !== undefined) this.#forget(id);
+      else if (options.clock.now() - (subscriber.heardAt ?? admission.at) > REPLICA_LIMITS.silentMs)
+        this.#forget(id, 'a replica no longer answers, and was forgotten');
+    }
+  }
+
+  report(): readonly ReplicaLag[] | undefined {
+    if (this.#admitted.size === 0) return undefined;
+    const { log } = this.#node.raft;
+    return [...this.#admitted.values()].map((admission) => {
+      const { id, address, commit } = admission;
+      const held = Math.max(this.#node.raft.subscriber(id)?.match ?? 0, commit);
+      // Entries that were compacted away do not count, because the replica gets those as a snapshot.
+      const lag = Math.max(0, log.lastIndex - Math.max(held, log.firstIndex - 1));
+      return { id, address, state: this.#stateOf(admission), lag };
+    });
+  }
+
+  #stateOf(admission: Admission): ReplicaLag['state'] {
+    const { raft, options, timers } = this.#node;
+    const now = options.clock.now();
+    const subscriber = raft.subscriber(admission.id);
+    if (now - (subscriber?.heardAt ?? admission.at) > timers.electionTimeoutMs) return 'silent';
+    if (this.#isCopying(admission)) return 'copying';
+    return subscriber?.lags(now) ? 'slow' : 'following';
+  }
+
+  #forget(id: NodeId, message?: string): void {
+    const { consensus, snapshots, streams, transport, options } = this.#node;
+    const address = this.#admitted.get(id)?.address;
+    if (!this.#admitted.delete(id)) return;
+    if (message !== undefined) options.logger('info', message, { id, address });
+    consensus.step({ kind: 'unsubscribed', peer: id });
+    snapshots.abortSending(id);
+    streams.end(id);
+    transport.configured();
+  }
+}

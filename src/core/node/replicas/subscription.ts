@@ -1,0 +1,240 @@
+import type { Timer } from '../../../common/base/index.ts';
+import type { ReplicaReport } from '../../../common/metrics/index.ts';
+import {
+  decodeExtensionResponse,
+  EXTENSION_VERSION,
+  encodeExtensionRequest,
+  type FollowResponse,
+  SERVES_REPLICAS,
+  type WhoResponse,
+} from '../../../common/wire/index.ts';
+import type { Peer } from '../../raft/index.ts';
+import type { LeaderHint } from '../contract.ts';
+import type { DiallingNode } from '../peers/dialler.ts';
+import { askNode, probeTarget } from '../peers/probe.ts';
+import type { Replica } from '../replica.ts';
+import { LeaderSearch } from './leader-search.ts';
+import { REPLICA_LIMITS, WAITS_FOR_TURN } from './limits.ts';
+
+/** A replica looks for the leader after this many of its heartbeats are missing. */
+const SILENT_HEARTBEATS = 2;
+/** Searches get rarer up to this pause, since the handshakes of many replicas must not delay an election. */
+const SEARCH_PAUSE_MS_MAX = 1_000;
+/** For so long, silence is taken for an election or for a connection that is being opened. */
+const PATIENCE_MS = 5_000;
+const NEVER = Number.NEGATIVE_INFINITY;
+
+const RESTART = 'Restart this replica, so that it copies the data again';
+const TOO_SLOW =
+  'the cluster writes faster than this replica copies, so it tries again only once a minute. Give it a faster CPU, disk or network';
+
+interface FollowingNode extends DiallingNode {
+  readonly replica: Replica;
+  readonly health: { spareReachedLeader(): void };
+}
+
+/** A leader's last answer, for as long as no log arrives. */
+interface Contact {
+  readonly leader: LeaderHint;
+  readonly at: number;
+  /** Since when that leader has answered without a refusal. */
+  readonly since: number;
+  /** Why no log will arrive; '' = it should. */
+  readonly obstacle: string;
+}
+
+/** The side of a replica: it asks the leader for its log whenever none arrives, and decides whether reads may use the data. */
+export class Subscription {
+  /** Whether the data answers reads. Otherwise they go to the members. Only this class changes it. */
+  isCurrent = false;
+  /** Whether even `db.local` must not read the data, which is incomplete or has expired. Only this class changes it. */
+  isUnusable = true;
+  readonly #node: FollowingNode;
+  readonly #servers: readonly string[];
+  readonly #search: LeaderSearch;
+  readonly #startedAt: number;
+  /** The leader that was last asked for its log. */
+  #asked: WhoResponse | undefined;
+  #contact: Contact | undefined;
+  #answer: FollowResponse | undefined;
+  #searchedAt = NEVER;
+  /** The number of installed snapshots when the data was last current. */
+  #usefulCopies = 0;
+  #logged = '';
+  #timer: Timer | undefined;
+
+  constructor(node: FollowingNode, servers: readonly string[]) {
+    this.#node = node;
+    this.#servers = servers;
+    this.#search = new LeaderSearch(node, servers, (leader, isConfigured) =>
+      this.#found(leader, isConfigured),
+    );
+    this.#startedAt = node.options.clock.now();
+  }
+
+  get #heartbeatMs(): number {
+    return (this.#answer ?? this.#node.timers).heartbeatMs;
+  }
+
+  /** The leader, also if it sends no log. */
+  get leader(): LeaderHint | undefined {
+    if (this.#silentMs() > PATIENCE_MS + this.#heartbeatMs) return undefined;
+    return this.#contact?.leader ?? this.#node.leader;
+  }
+
+  /** Whether the log of this node is welcome, although it may not be in the configuration that the replica has so far. */
+  hasAsked({ id, address }: Peer): boolean {
+    return this.#asked?.id === id && this.#asked.address === address;
+  }
+
+  report(): ReplicaReport {
+    if (this.leader === undefined) {
+      const reason = `no leader answers through ${this.#servers.join(', ')}. Check that the members run, and that this replica has their TLS settings`;
+      return { state: 'cut-off', reason };
+    }
+    if (this.#contact?.obstacle) return { state: 'forwarding', reason: this.#contact.obstacle };
+    return { state: this.isCurrent ? 'current' : 'copying', reason: '' };
+  }
+
+  start(): void {
+    const { options, timers, raft } = this.#node;
+    this.#timer = options.clock.after(timers.heartbeatMs, () => this.start());
+    const isFed = options.clock.now() - raft.leaderHeardAt < SILENT_HEARTBEATS * this.#heartbeatMs;
+    if (isFed) this.#contact = undefined;
+    else this.#searchIfDue();
+    this.#judgeData(isFed);
+    this.#logChange();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+  }
+
+  /** Tells the leader, so that it need not wait for silence. Never rejects. */
+  async leave(): Promise<void> {
+    this.stop();
+    if (this.#asked !== undefined) await this.#follow(this.#asked.address, true);
+  }
+
+  /** Returns for how long no leader has sent or answered anything. */
+  #silentMs(): number {
+    const { options, raft } = this.#node;
+    return options.clock.now() - Math.max(raft.leaderHeardAt, this.#contact?.at ?? NEVER);
+  }
+
+  #searchIfDue(): void {
+    const { options, raft } = this.#node;
+    const now = options.clock.now();
+    const unfedMs = now - Math.max(raft.leaderHeardAt, this.#startedAt);
+    if (now - this.#searchedAt < Math.min(unfedMs / 4, SEARCH_PAUSE_MS_MAX)) return;
+    const contact = this.#contact;
+    if (contact !== undefined && contact.at >= this.#searchedAt)
+      this.#search.ask(contact.leader.address);
+    else this.#search.askAll();
+    this.#searchedAt = now;
+  }
+
+  #judgeData(isFed: boolean): void {
+    const { replica, counters } = this.#node;
+    const { caughtUpMs, behindMs, expiredMs } = REPLICA_LIMITS;
+    const { ageMs } = replica.staleness();
+    // Without a leader, the members have nothing newer to offer.
+    if (!isFed) this.isCurrent &&= ageMs <= expiredMs && !this.#contact?.obstacle;
+    else this.isCurrent = ageMs <= (this.isCurrent ? behindMs : caughtUpMs) + this.#heartbeatMs;
+    this.isUnusable = !this.isCurrent && (this.isUnusable || ageMs > expiredMs);
+    if (this.isCurrent && ageMs <= caughtUpMs) this.#usefulCopies = counters.snapshotsInstalled;
+    replica.reportFreshness();
+  }
+
+  #logChange(): void {
+    const { clock, logger } = this.#node.options;
+    const { state, reason } = this.report();
+    if (state === 'cut-off' && clock.now() - this.#startedAt < PATIENCE_MS) return;
+    const message = {
+      'cut-off': `this replica is cut off: ${reason}`,
+      forwarding: `this replica forwards its reads to the members: ${reason}`,
+      copying: 'this replica is catching up, and meanwhile forwards its reads to the members',
+      current: 'this replica has caught up, and answers reads itself',
+    }[state];
+    if (message === this.#logged) return;
+    this.#logged = message;
+    logger(reason === '' || reason === WAITS_FOR_TURN ? 'info' : 'warn', message);
+  }
+
+  async #found(leader: LeaderHint, isConfigured: boolean): Promise<void> {
+    const { options, health } = this.#node;
+    const refusal = await this.#subscribe(leader.address, isConfigured);
+    if (refusal === undefined) return;
+    const at = options.clock.now();
+    const before = this.#contact?.leader.id === leader.id ? this.#contact : undefined;
+    const since = refusal === '' ? (before?.since ?? at) : at;
+    const unreached = `the leader cannot connect to ${options.address}. Check that address, firewalls, and the names in this replica's certificate`;
+    this.#contact = { leader, at, since, obstacle: at - since > PATIENCE_MS ? unreached : refusal };
+    health.spareReachedLeader();
+  }
+
+  /**
+   * Resolves to why the leader sends no log, or to '' if it will; undefined = that node is not this cluster's leader.
+   * Throws if the cluster no longer has the history that this replica has copied.
+   */
+  async #subscribe(address: string, isConfigured: boolean): Promise<string | undefined> {
+    const { otherMembers, cluster, raft } = this.#node;
+    const { term } = raft;
+    const identity = await otherMembers.ask(address);
+    if (identity.kind === 'unreachable' || this.#timer === undefined) return undefined;
+    if (identity.kind === 'c') return 'the leader runs C dqlite';
+    const who = identity.kind === 'quorate' ? identity.who : undefined;
+    if (who === undefined)
+      return 'the leader does not identify itself: it is overloaded, or runs an old release or C dqlite';
+    if (cluster.differs(who.cluster)) {
+      // The address of a former member may belong to any cluster by now.
+      if (!isConfigured) return undefined;
+      throw new Error(`${address} leads a new cluster, as after a recovery or restore. ${RESTART}`);
+    }
+    cluster.learn(who.cluster);
+    if (who.term < term)
+      return 'the leader is in an earlier term than this replica. If the members were reverted to a snapshot, restart this replica';
+    if ((who.abilities & SERVES_REPLICAS) === 0n)
+      return 'the leader runs a release before 0.6: upgrade the members';
+    return this.#isResting() ? TOO_SLOW : await this.#askForLog(who);
+  }
+
+  async #askForLog(who: WhoResponse): Promise<string | undefined> {
+    const { term, commit } = this.#node.raft;
+    this.#asked = who;
+    const answer = await this.#follow(who.address, false);
+    if (answer?.isLeader !== true) return undefined;
+    // A leader has all that was committed, and leads in its term only until it restarts. Otherwise the members have
+    // gone back in time, and will give the same indexes and terms to other entries.
+    const isTermRepeated = answer.term === this.#answer?.term && answer.mark !== this.#answer.mark;
+    if (isTermRepeated || (answer.term >= term && answer.lastIndex < commit))
+      throw new Error(`the members were reverted to an earlier state. ${RESTART}`);
+    this.#answer = answer;
+    return answer.refusal;
+  }
+
+  /** Whether to spare the leader another copy for now. */
+  #isResting(): boolean {
+    const { counters, options, raft } = this.#node;
+    const { futileCopies, futilePauseMs } = REPLICA_LIMITS;
+    if (counters.snapshotsInstalled - this.#usefulCopies < futileCopies) return false;
+    return options.clock.now() - raft.leaderHeardAt < futilePauseMs;
+  }
+
+  async #follow(leader: string, leaves: boolean): Promise<FollowResponse | undefined> {
+    const { options, cluster, logFormat, raft } = this.#node;
+    const { id, address } = options;
+    const own = { id, address, abilities: logFormat.abilities, commit: raft.commit };
+    const requests = [
+      encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION }),
+      encodeExtensionRequest({ type: 'follow', request: 1, ...own, cluster: cluster.name, leaves }),
+    ];
+    const asked = await askNode(probeTarget(this.#node, leader), requests, ({ type, body }) => {
+      const response = decodeExtensionResponse(type, body);
+      return response.type === 'follow' ? response : undefined;
+    }).catch(() => undefined);
+    asked?.connection.destroy();
+    return asked?.answer;
+  }
+}
