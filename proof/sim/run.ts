@@ -3,8 +3,11 @@ import { randomBelow, type ThresholdName } from '../../src/common/base/index.ts'
 import { Violation } from './invariants/violation.ts';
 import { OnlineRun } from './online/online-run.ts';
 import { type PlannedFault, planFaults } from './profile/fault-plan.ts';
-import { drawProfile, type Profile, type ProfileName } from './profile/profile.ts';
+import { drawProfile, isFaultless, type Profile, type ProfileName } from './profile/profile.ts';
 import { NO_REDUCTION, type Reduction, reduceProfile } from './profile/reduction.ts';
+import { drawReplicaPlan } from './profile/replica-plan.ts';
+import type { ReplicaCounts } from './replicas/replicas.ts';
+import { checkReplicasSettle } from './replicas/settled.ts';
 import { runTrial } from './signals/run-trial.ts';
 import { SwarmRun } from './swarm/swarm-run.ts';
 import { Client, type History, type Lie, lying, observed, PlainClient } from './workloads/index.ts';
@@ -67,6 +70,7 @@ export interface RunReport {
   readonly undecided: number;
   /** The thresholds behind which the run has taken another path. */
   readonly crossed: readonly ThresholdName[];
+  readonly replicas: ReplicaCounts;
   /** Equal for equal seeds. */
   readonly traceHash: string;
 }
@@ -103,7 +107,8 @@ export function planSeed(
 ): SeedPlan {
   const { seed, hours, profileName } = options;
   const drawn = drawProfile(streamOf(seed, 'profile'), profileName);
-  const profile = { ...drawn, ...options.profile };
+  const replicas = drawReplicaPlan(seed, streamOf(seed, 'replicas'));
+  const profile = { ...drawn, replicas, ...options.profile };
   const { faultWeights, faultEveryMs } = profile;
   const random = streamOf(seed, 'faults');
   return { profile, faults: planFaults(random, faultWeights, faultEveryMs, hours * HOUR_MS) };
@@ -137,14 +142,9 @@ class Run {
     this.#workload = options.workload ?? this.#online ?? this.#swarm ?? this.#world.mix;
   }
 
-  /** Whether the run has no faults at all, so that no client is ever cut off. */
-  get #isFaultless(): boolean {
-    return this.#world.profile.swarm?.features.includes('faults') === false;
-  }
-
   /** Whether programs run without pauses now. */
   get #isCalm(): boolean {
-    return this.#areFaultsOver || this.#isFaultless;
+    return this.#areFaultsOver || isFaultless(this.#world.profile);
   }
 
   async run(): Promise<RunReport> {
@@ -179,6 +179,7 @@ class Run {
       clients.map(({ client }) => client),
     );
     faults.start();
+    world.replicas.beginFaults();
     this.#options.sabotage?.(world, world.mix.history).catch((error: unknown) => world.fail(error));
     if (profile.churnEveryMs > 0) churn.start(profile.churnEveryMs);
     const beyondAtlas = profile.beyondAtlas ? new BeyondAtlas(world) : undefined;
@@ -193,7 +194,7 @@ class Run {
     world.note('faults end');
     this.#areFaultsOver = true;
     const calmDown = async (): Promise<void> => {
-      await faults.end();
+      await Promise.all([faults.end(), world.replicas.endFaults()]);
       await this.#secondCluster?.end();
       // Ends faults of machines whose addresses the other cluster had.
       await faults.end();
@@ -205,8 +206,14 @@ class Run {
     await world.drive(calmDown(), LIVENESS_MS * 4, 'clients and changes to end');
     const database = admin.database(DATABASE, { timeoutMs: LIVENESS_MS });
     const proof = async (): Promise<void> => {
-      await world.drive(checkNothingIsHeld(world, !this.#isFaultless), HOUR_MS, 'nodes to let go');
+      await world.drive(
+        checkNothingIsHeld(world, !isFaultless(profile)),
+        HOUR_MS,
+        'nodes to let go',
+      );
       await world.drive(this.#prove(database), LIVENESS_MS * 4, 'the cluster to serve and agree');
+      if (profile.replicas)
+        await world.drive(checkReplicasSettle(world), LIVENESS_MS * 4, 'the replicas to agree');
     };
     await (beyondAtlas === undefined ? proof() : beyondAtlas.unlessDead(proof));
     const closed = [admin.close(), ...clients.map(({ connection }) => connection.close())];
@@ -263,11 +270,12 @@ class Run {
   #startClients(): RunningClient[] {
     return Array.from({ length: this.#world.profile.clients }, (_, number) => {
       const host = `client-${number}`;
-      // Every second client is a program in the process of a node.
+      // Of the clients without a replica, every second is a program in the process of a member.
       const connection =
-        this.#world.stream(`place of ${host}`).uint32() % 2 === 0
+        this.#world.onReplica(host, () => this.#isCalm) ??
+        (this.#world.stream(`place of ${host}`).uint32() % 2 === 0
           ? this.#world.client(host)
-          : this.#world.program(host, () => this.#isCalm);
+          : this.#world.program(host, () => this.#isCalm));
       const database = this.#database(connection, number);
       const pipelined = connection.database(DATABASE, { pipelined: true });
       const client = new Client({
@@ -322,6 +330,7 @@ class Run {
       reads,
       undecided,
       crossed: crossedThresholds(),
+      replicas: this.#world.replicas.counts,
       traceHash: trace.toString(),
     };
   }

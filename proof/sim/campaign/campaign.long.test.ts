@@ -12,6 +12,7 @@ function report(seed: number, simulatedMs: number, faults: number, acknowledged:
     unknown: 0,
     reads: 0,
     undecided: 1,
+    replicas: { starts: 0, leasedReads: 0 },
     crossed: seed === 1 ? [] : (['drafts'] as const),
     traceHash: 'h',
   };

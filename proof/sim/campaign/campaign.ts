@@ -77,10 +77,21 @@ export class Campaign {
       `acknowledged writes ${spread(reports.map(({ acknowledged }) => acknowledged))}`,
       `${useful.length} of ${reports.length} with at least 30 s, 1 fault and 50 acknowledged writes`,
       `${undecided} histories without a verdict: the search for an order took too long`,
+      ...this.#replicas(),
       'seeds that crossed each threshold:',
       ...THRESHOLD_NAMES.map(
         (name) => `  ${name} ${reports.filter(({ crossed }) => crossed.includes(name)).length}`,
       ),
+    ];
+  }
+
+  #replicas(): string[] {
+    const counts = this.#reports.map(({ replicas }) => replicas).filter(({ starts }) => starts > 0);
+    if (counts.length === 0) return [];
+    const starts = counts.reduce((sum, each) => sum + each.starts, 0);
+    const reads = counts.reduce((sum, each) => sum + each.leasedReads, 0);
+    return [
+      `${counts.length} seeds started ${starts} replicas, which answered ${reads} reads under a lease`,
     ];
   }
 

@@ -144,7 +144,7 @@ export class OnlineRun {
     const entries = planned
       .slice(0, known)
       .map(({ name, sql }) => sqlMigration(name, sql, { kind: 'auto' }));
-    const client = world.client(id);
+    const client = world.onReplica(id) ?? world.client(id);
     const database = client.database(DATABASE);
     this.#killer.watch(database);
     const onEvent = (event: SchemaEvent): void =>

@@ -4,6 +4,7 @@ import { CALM_NETWORK, type NetworkFaults } from '../twins/network.ts';
 import type { PortDelays } from '../twins/ports.ts';
 import { NO_SLOW_STATEMENTS, type SlowStatements } from '../twins/statement-times.ts';
 import { drawWeights, FAULT_KINDS, type FaultKind, type FaultWeights } from './fault-plan.ts';
+import type { ReplicaPlan } from './replica-plan.ts';
 import { drawSwarm, type Swarm } from './swarm.ts';
 import { drawTrial, type Pick, type Trial } from './trial.ts';
 
@@ -67,6 +68,13 @@ export interface Profile {
   readonly trial?: Trial | undefined;
   /** The features that the run mixes, and its tiny thresholds. */
   readonly swarm?: Swarm | undefined;
+  /** Replicas that come and go beside the members. */
+  readonly replicas?: ReplicaPlan | undefined;
+}
+
+/** Whether the run has no faults at all, so that no client is ever cut off. */
+export function isFaultless({ swarm }: Profile): boolean {
+  return swarm?.features.includes('faults') === false;
 }
 
 /**

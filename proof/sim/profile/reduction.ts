@@ -15,6 +15,7 @@ const PARTS = {
   disaster: () => ({ beyondAtlas: false }),
   'old-disks': () => ({ oldDisksEveryMs: 0 }),
   neighbours: () => ({ secondCluster: false }),
+  replicas: () => ({ replicas: undefined }),
   loss: ({ network }) => ({ network: { ...network, lossRate: 0 } }),
   repeats: ({ network }) => ({ network: { ...network, replayRate: 0 } }),
   resets: ({ network }) => ({ network: { ...network, resetRate: 0 } }),

@@ -94,9 +94,10 @@ export class SwarmRun {
     const id = `instance-${++this.#starts}`;
     const place = randomBelow(this.#random, 3);
     const client =
-      place === 0
+      world.onReplica(id, this.#areFaultsOver) ??
+      (place === 0
         ? world.program(id, this.#areFaultsOver)
-        : world.client(id, { token: place === 1 ? this.#token : undefined });
+        : world.client(id, { token: place === 1 ? this.#token : undefined }));
     return new Instance(world, id, client, release, this.#has('tenants'));
   }
 

@@ -6,16 +6,17 @@ import {
   OLD_NAMES,
   READS_FORMAT_2,
   RUNS_DRAFTS,
+  SERVES_REPLICAS,
 } from '../../../src/common/wire/index.ts';
 import type { NodeRequest, NodeServices, NodeSession } from '../../../src/core/node/index.ts';
 
 /**
  * Returns the services of a node that behaves on the wire as 0.1.0 build 4 does for renames and column changes.
- * It does not announce that it serves old names. As the leader it ignores the terms of a rename and of a migration without
+ * It does not announce that it serves old names or replicas. As the leader it ignores the terms of a rename and of a migration without
  * a kind, which are then breaking ones, and does not know the request that begins a column change. All else is the present code.
  */
 export function likeOlder(services: NodeServices): NodeServices {
-  return lacking(OLD_NAMES | READS_FORMAT_2, services, {
+  return lacking(OLD_NAMES | READS_FORMAT_2 | SERVES_REPLICAS, services, {
     execute: (request, sink) => services.execute(asOlder(request), sink),
     openSession: (options) => earlierSession(services.openSession(options)),
   });

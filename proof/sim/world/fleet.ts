@@ -49,8 +49,8 @@ export class Fleet {
   }
 
   /** Removes a machine for good, with its disk. */
-  scrap(member: SimulatedProcess): void {
-    member.stop(false);
+  scrap(member: SimulatedProcess, power = false): void {
+    member.stop(power);
     member.scrapped = true;
     this.#processes.splice(this.#processes.indexOf(member), 1);
   }

@@ -5,7 +5,7 @@ import { Violation } from '../invariants/violation.ts';
 import type { FormatPlan, Profile } from '../profile/profile.ts';
 import { wrongDelta } from '../twins/wrong-delta.ts';
 
-/** The only node whose replica seems to differ, so that another one can always repair it. */
+/** The only member whose replica seems to differ, so that another one can always repair it. */
 const DIVERGING = 2n;
 
 /** What happens to the format of the log in a run: see `FormatPlan`. */
@@ -13,10 +13,12 @@ export class LogFormats {
   readonly #random: Random;
   readonly #plan: FormatPlan;
   readonly #firstNodes: number;
+  readonly #diverging: NodeId;
   /** The nodes whose current process was given a wrong delta to apply. */
   readonly #misled = new Set<NodeId>();
 
-  constructor(random: Random, { formats, nodes }: Profile) {
+  constructor(random: Random, { formats, nodes }: Profile, diverging = DIVERGING) {
+    this.#diverging = diverging;
     this.#random = random;
     this.#plan = formats ?? (random.float() < 0.25 ? 'switching' : 'format 2');
     this.#firstNodes = nodes;
@@ -36,7 +38,7 @@ export class LogFormats {
 
   /** Returns what a node's state machine gets in place of a committed command. */
   applied(id: NodeId, command: Uint8Array): Uint8Array {
-    const given = id === DIVERGING ? this.sometimesWrong(command) : command;
+    const given = id === this.#diverging ? this.sometimesWrong(command) : command;
     if (given !== command) this.#misled.add(id);
     return given;
   }

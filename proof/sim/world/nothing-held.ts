@@ -31,7 +31,7 @@ async function untilNone(
   count: (member: SimulatedProcess) => Held,
 ): Promise<void> {
   const deadline = world.scheduler.now() + limitMs;
-  for (const member of world.fleet.processes) {
+  for (const member of [...world.fleet.processes, ...world.replicas.fleet.processes]) {
     while (member.node !== undefined) {
       const held = Object.entries(count(member)).filter(([, amount]) => amount !== 0);
       if (held.length === 0) break;

@@ -8,6 +8,7 @@ import {
   type LogLevel,
   logIndex,
   must,
+  type Network,
   type NodeId,
   PAGE_SIZE_BYTES,
   type Port,
@@ -25,6 +26,7 @@ import {
   encodeSnapshotDatabase,
   encodeSnapshotHeader,
   READS_FORMAT_2,
+  SERVES_REPLICAS,
 } from '../../../src/common/wire/index.ts';
 import type { Recovered } from '../../../src/core/log/index.ts';
 import type {
@@ -154,6 +156,10 @@ export class SimulatedProcess {
   damaged = false;
   /** Whether `onStarted` runs the bootstrap with peers. */
   hasPeers = false;
+  /** Makes the node a replica of the cluster at these addresses, which it reaches through this network. */
+  replica: { readonly of: readonly string[]; readonly network: Network } | undefined;
+  /** False if the node behaves like C dqlite, or like a release without replicas. */
+  servesReplicas = false;
   /** Called at each start, to run further parts of the process beside the node. */
   onStarted: ((started: StartedNode) => void) | undefined;
   /** Called when a reader gets a dry run of migrations. */
@@ -374,6 +380,8 @@ export class SimulatedProcess {
     const isOlder = this.#environment.startsOlder(this.id);
     const released = isOlder ? this.#environment.olderCode : undefined;
     const code = released ?? CURRENT_CODE;
+    this.servesReplicas =
+      !isOlder && !formats.isOlder(this.id) && !this.#environment.isReticent(this.id);
     const format = formats.starts(this.id);
     const own = new SeededRandom(random.uint32());
     const log = (level: LogLevel, message: string): void => {
@@ -451,7 +459,7 @@ export class SimulatedProcess {
         id: this.id,
         address: this.address,
         disk,
-        network: network.at(this.address),
+        network: this.replica?.network ?? network.at(this.address),
         clock,
         random: own,
         logger: log,
@@ -468,6 +476,7 @@ export class SimulatedProcess {
         start: mode,
         raftLogFormat: isOlder || this.#environment.isReticent(this.id) ? 1 : format,
         hasPeers: this.hasPeers,
+        replicaOf: this.replica?.of,
         snapshot: {
           entries: this.#environment.snapshotEntries,
           checkpointBytes: this.#environment.segmentBytes,
@@ -493,7 +502,9 @@ export class SimulatedProcess {
       }
     });
     const watched = watchedServices(node, (database) => this.#arrives(clock, database));
-    const services = formats.isOlder(this.id) ? lacking(READS_FORMAT_2, watched) : watched;
+    const services = formats.isOlder(this.id)
+      ? lacking(READS_FORMAT_2 | SERVES_REPLICAS, watched)
+      : watched;
     const server = new code.Server({
       services: isOlder && !released ? likeOlder(services) : services,
       hash,

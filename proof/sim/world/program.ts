@@ -48,6 +48,12 @@ export interface Surroundings {
   failed(error: unknown): void;
 }
 
+/** Where a program finds its node. */
+export type ProgramHost = Pick<
+  SimulatedProcess,
+  'id' | 'address' | 'node' | 'published' | 'formats'
+>;
+
 /** The program's view of one life of its node. */
 interface Life {
   readonly published: ReadEnvironment;
@@ -67,13 +73,13 @@ interface Life {
 export class HostingProgram implements InProcessNode {
   readonly reads = new Latency();
   readonly clock: ProcessClock;
-  readonly #member: SimulatedProcess;
+  readonly #member: ProgramHost;
   readonly #world: Surroundings;
   readonly #random: Random;
   readonly #pages: number;
   #life: Life | undefined;
 
-  constructor(member: SimulatedProcess, world: Surroundings) {
+  constructor(member: ProgramHost, world: Surroundings) {
     const { scheduler, random } = world;
     this.#member = member;
     this.#world = world;

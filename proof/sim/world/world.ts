@@ -17,6 +17,8 @@ import type { TokenSource } from '../../../src/core/server/index.ts';
 import { SchemaWitness } from '../checkers/index.ts';
 import { Invariants, Violation } from '../invariants/invariants.ts';
 import { isPatient, type Profile } from '../profile/profile.ts';
+import { Replicas } from '../replicas/replicas.ts';
+import type { ReplicaSlot } from '../replicas/slot.ts';
 import type { DiskView } from '../twins/disk.ts';
 import { SimulatedNetwork } from '../twins/network.ts';
 import { Scheduler } from '../twins/scheduler.ts';
@@ -34,7 +36,7 @@ import { Fleet } from './fleet.ts';
 import { LogFormats } from './log-formats.ts';
 import type { NodeCode } from './node-code.ts';
 import { OlderMembers } from './older-members.ts';
-import type { Environment } from './process.ts';
+import type { Environment, SimulatedProcess } from './process.ts';
 import { HostingProgram } from './program.ts';
 
 /** The database of all runs. */
@@ -43,6 +45,7 @@ export const DATABASE = 'sim';
 const OTHER_LAST_ID = 1000n;
 const SETUP_MS = 60_000;
 const CALL_MS = 30_000;
+const DIAL_MS = 1_000;
 const RETRY_MS = 100;
 /** Time limit for migrations once faults have ended. */
 const MIGRATIONS_MS = 45_000;
@@ -71,6 +74,8 @@ interface ClientPlace {
   readonly servers?: readonly string[];
   readonly fleet?: Fleet;
   readonly program?: HostingProgram;
+  /** The replica that the program embeds. */
+  readonly slot?: ReplicaSlot | undefined;
   readonly token?: string | undefined;
 }
 
@@ -90,6 +95,7 @@ export class World {
   readonly churn: Churn;
   /** Machines of another cluster at the same addresses; empty unless the run is about that. */
   readonly otherFleet: Fleet;
+  readonly replicas: Replicas;
   /** The workloads of all clients, with their histories. */
   readonly mix: Mix;
   /** Host of the participants in migrations, if the run has any. */
@@ -177,6 +183,7 @@ export class World {
       profile.addresses,
       OTHER_LAST_ID,
     );
+    this.replicas = new Replicas(this, environment);
     this.admin = this.client('admin');
     this.churn = new Churn(this);
     this.participants = only === 'upgrades' ? this.#participants() : undefined;
@@ -211,7 +218,7 @@ export class World {
       members: new Set(Array.from({ length: this.profile.nodes }, (_, i) => String(i + 1))),
       earlier: this.#older,
       connect: (name) => {
-        const client = this.client(name);
+        const client = this.onReplica(name) ?? this.client(name);
         return { database: client.database(DATABASE), close: () => client.close() };
       },
       random: (purpose) => this.stream(purpose),
@@ -257,7 +264,7 @@ export class World {
     return this.mix.workloads.filter(({ name }) => !this.profile.migratesOnline || name === 'rows');
   }
 
-  /** Starts the nodes, makes all of them voters, and creates the tables. */
+  /** Starts the nodes, makes all of them voters, creates the tables, and starts the replicas. */
   async form(): Promise<void> {
     await this.drive(this.#form(), SETUP_MS, 'the cluster to form');
   }
@@ -271,6 +278,7 @@ export class World {
     }
     const database = this.admin.database(DATABASE, { timeoutMs: SETUP_MS });
     await this.persist(() => createTables(database, this.tableOwners));
+    await this.replicas.start();
   }
 
   /** Repeats a call until it succeeds. The call must be safe to repeat. */
@@ -305,14 +313,19 @@ export class World {
 
   /** A client on a host of its own. */
   client(host: string, place: ClientPlace = {}): Client {
-    const { servers = this.fleet.addresses, fleet = this.fleet, program, token } = place;
+    const { servers = this.fleet.addresses, fleet = this.fleet, program, slot, token } = place;
+    const network = this.clientNetwork(host, fleet);
     return createClient({
-      network: this.clientNetwork(host, fleet),
+      network,
       clock: program?.clock ?? this.scheduler,
       random: this.stream(host),
       servers,
       inProcess: program,
       member: program?.id,
+      localServer: slot && {
+        address: slot.address,
+        dial: () => network.dial(slot.process.address, DIAL_MS),
+      },
       token,
     });
   }
@@ -323,11 +336,17 @@ export class World {
     this.stalledUntil.set(host, Math.max(until, this.stalledUntil.get(host) ?? 0));
   }
 
+  /** Returns a program that embeds a replica, if the seed draws that for `host`. By default it is never frozen. */
+  onReplica(host: string, isOver = (): boolean => true): Client | undefined {
+    const slot = this.replicas.slotOf(host);
+    return slot && this.program(host, isOver, slot);
+  }
+
   /** Returns a client in the process of a node. Until `isOver` it is sometimes frozen, or ends and begins again. */
-  program(host: string, isOver: () => boolean): Client {
+  program(host: string, isOver: () => boolean, slot?: ReplicaSlot): Client {
     const random = this.stream(`program ${host}`);
     const { processes } = this.fleet;
-    const member = processes[randomBelow(random, processes.length)];
+    const member = slot ?? processes[randomBelow(random, processes.length)];
     const program = new HostingProgram(member, {
       scheduler: this.scheduler,
       // Its questions to other voters cross partitions, and reach the nodes of another cluster.
@@ -344,7 +363,7 @@ export class World {
       program.clock.pause(until);
     };
     void program.freeze(pause, isOver);
-    return this.client(host, { program });
+    return this.client(host, { program, slot });
   }
 
   /** Runs events until the promise settles. LIVE is broken if that takes longer than `limitMs`. */
@@ -388,11 +407,11 @@ export class World {
     this.#print(line);
   }
 
-  /** REPL: resolves when all replicas are at one index, with equal pages. */
-  async agree(): Promise<void> {
+  /** REPL: resolves when all members with data, and `others`, are at one index, with equal pages. */
+  async agree(others: readonly SimulatedProcess[] = []): Promise<void> {
     this.fleet.checkName();
     for (;;) {
-      const reports = await this.#digests().catch((error: unknown) => {
+      const reports = await this.#digests(others).catch((error: unknown) => {
         // A member may still be starting, or may be so far behind that it lacks the database. If it was slow to answer
         // Hello, it is taken for a C node for a while.
         const early = ['DATABASE_NOT_FOUND', 'CONNECTION_LOST', 'NOT_SUPPORTED'];
@@ -404,10 +423,10 @@ export class World {
     }
   }
 
-  async #digests(): Promise<DatabaseDigest[]> {
+  async #digests(others: readonly SimulatedProcess[]): Promise<DatabaseDigest[]> {
     const { cluster } = this.admin;
     const members = await cluster.members({ timeoutMs: CALL_MS });
-    const replicas = members.filter(({ role }) => role !== 'spare');
+    const replicas = [...members.filter(({ role }) => role !== 'spare'), ...others];
     return Promise.all(
       replicas.map(({ address }) => cluster.digest(address, DATABASE, { timeoutMs: CALL_MS })),
     );
