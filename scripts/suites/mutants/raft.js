@@ -102,7 +102,7 @@ export const raft = [
   {
     name: 'lease-while-a-timeout-now-is-on-its-way',
     rule: 'M7',
-    patches: [['core/raft/raft.ts', 'leadership.timeoutNow.size === 0 && ', '']],
+    patches: [['core/raft/read-leases.ts', 'leadership.timeoutNow.size === 0 && ', '']],
     directed: ['core/raft/lease.long.test.ts', 'an order to start an election may be in transit'],
   },
   {
@@ -120,7 +120,7 @@ export const raft = [
   {
     name: 'lease-of-a-leader-that-is-no-voter',
     rule: 'M7',
-    patches: [['core/raft/raft.ts', ' && this.isVoter;', ';']],
+    patches: [['core/raft/read-leases.ts', ' && raft.isVoter;', ';']],
     directed: ['core/raft/lease.long.test.ts', 'never belongs to a leader that is not a voter'],
   },
   {
@@ -155,8 +155,8 @@ export const raft = [
     rule: 'M7',
     patches: [
       [
-        'core/raft/raft.ts',
-        'lease?.configurationIndex !== this.configurations.index',
+        'core/raft/read-leases.ts',
+        'lease?.configurationIndex !== raft.configurations.index',
         'lease === undefined',
       ],
     ],

@@ -87,8 +87,8 @@ export const reads = [
     patches: [
       [
         'core/raft/replication.ts',
-        'if (!raft.configurations.isMember(id)) progress.delete(id);',
-        'if (!raft.configurations.isMember(id)) { progress.delete(id); raft.leaseHolders.delete(id); }',
+        'if (!subscribers.has(id)) progress.delete(id);',
+        'if (!subscribers.has(id)) { progress.delete(id); raft.leaseHolders.delete(id); }',
       ],
     ],
     fallback: [rules, 'when the holder is removed'],
@@ -96,13 +96,7 @@ export const reads = [
   {
     name: 'reads-stalled-holder-keeps-its-lease',
     rule: 'R11',
-    patches: [
-      [
-        leases,
-        'const until = lacksSince + raft.promiseMs;',
-        'const until = raft.now + raft.promiseMs;',
-      ],
-    ],
+    patches: [[leases, 'lacksSince + raft.promiseMs', 'raft.now + raft.promiseMs']],
     directed: [rules, 'keeps asking with a stalled disk'],
   },
   {
@@ -139,7 +133,7 @@ export const reads = [
     name: 'reads-lease-outlasts-its-term',
     rule: 'M26',
     profiles,
-    patches: [['core/raft/raft.ts', 'followerLease?.term === this.term && ', '']],
+    patches: [[leases, 'followerLease?.term === raft.term && ', '']],
     fallback: ['core/raft/read-leases.test.ts', 'is recalled by the vote request of a handover'],
   },
   {

@@ -42,11 +42,10 @@ function streamsOf(
     // Each reading of the clock takes an election timeout.
     options: { logger: silent, clock: { now: () => (now += 100) } },
     timers: { electionTimeoutMs: 100 },
-    isMember: (id: bigint) => id <= 3n,
     cluster: { isForeign: () => false },
     raft: { knows: () => true },
     otherMembers: { spoke: () => undefined },
-    transport: { heard: () => undefined },
+    transport: { heard: () => undefined, isExpected: (id: bigint) => id <= 3n },
     consensus: { step },
     onLeaderContact: () => undefined,
     ...parts,

@@ -146,6 +146,7 @@ beforeEach(() => {
     get members() {
       return members;
     },
+    raft: { subscriber: () => undefined },
     isMember: (id: NodeId) => members.some((each) => each.id === id),
     get stopping() {
       return stopping;
