@@ -161,6 +161,13 @@ const SURROUNDINGS = {
     after: `await node.close();
       if (user?.name !== 'Grace') throw new Error('another user');`,
   },
+  'replicas-start-a-replica': {
+    before: `import * as quorate from 'quorate';
+      const member = await quorate.startNode({ dir: 'data', address: '127.0.0.1:9001' });
+      await member.ready();
+      await member.database('app').execute('${USERS}');`,
+    after: 'await member.close();',
+  },
   'capacity-compressible-data-on-several-members': {
     before: `import { startNode } from 'quorate';
       const node = await startNode({ dir: 'data', address: '127.0.0.1:9001' });

@@ -34,6 +34,8 @@ interface RunningCluster {
   readonly ports: readonly string[];
   readonly programs: readonly Program[];
   status(): Promise<string>;
+  /** Starts another node, and resolves to its HTTP address. */
+  start(host: string, args: readonly string[]): Promise<string>;
 }
 
 /** Starts a node for each host name. Resolves once all are encrypted voters and have a backup. */
@@ -46,13 +48,13 @@ async function startCluster(
   for (const host of commands.keys()) addresses[`${host}:9001`] = `127.0.0.1:${await freePort()}`;
   const ports: string[] = [];
   const programs: Program[] = [];
-  for (const [host, args] of commands) {
+  const start = async (host: string, args: readonly string[]): Promise<string> => {
     const http = `127.0.0.1:${await freePort()}`;
     const own = {
       ...addresses,
       ...paths,
       '0.0.0.0:8080': http,
-      '0.0.0.0:9001': addresses[`${host}:9001`],
+      '0.0.0.0:9001': addresses[`${host}:9001`] ?? `127.0.0.1:${await freePort()}`,
     };
     const data = mkdtempSync(join(root, 'data-'));
     // The root of an ext4 volume is not empty.
@@ -64,8 +66,9 @@ async function startCluster(
       ),
     );
     programs.push(new Program([process.execPath, PROGRAM, ...local], { env }));
-    ports.push(http);
-  }
+    return http;
+  };
+  for (const [host, args] of commands) ports.push(await start(host, args));
   const servers = Object.values(addresses).join();
   const status = async () => (await quorateInProcess(['status', '-s', servers, ...tls])).stdout;
   const patient = { timeout: 90_000, interval: 500 };
@@ -73,7 +76,7 @@ async function startCluster(
   // A cluster without databases makes no backup.
   await quorateInProcess(['shell', '-s', servers, ...tls, 'app', 'create table t (x)']);
   await expect.poll(status, patient).toContain('newest backup: ');
-  return { ports, programs, status };
+  return { ports, programs, status, start };
 }
 
 async function bucket(): Promise<Record<string, string>> {
@@ -123,9 +126,11 @@ it('the nodes of the compose file form a cluster, and pass their health check', 
   expect(healthCheckExitCode(services.n1.healthcheck.test, `${ports[0]}/missing`)).toBe(1);
 });
 
-it('the pods of Kubernetes form a cluster with certificates, answer the probes, and rotate the certificate', async () => {
+it('the pods of Kubernetes form a cluster with certificates and a replica, answer the probes, and rotate the certificate', async () => {
   const secrets = secretsOf('kubernetes/README.md');
-  const documents = parseAllDocuments(example('kubernetes/quorate.yaml'));
+  const documents = ['quorate', 'replicas'].flatMap((name) =>
+    parseAllDocuments(example(`kubernetes/${name}.yaml`)),
+  );
   expect(documents.flatMap(({ errors }) => errors)).toEqual([]);
   const objects = documents.map((document) => document.toJS());
   const certificate = new X509Certificate(readFileSync(join(secrets, 'cluster.crt')));
@@ -152,14 +157,30 @@ it('the pods of Kubernetes form a cluster with certificates, answer the probes, 
     return [`quorate-${index}.quorate`, args] as const;
   });
   const options = { env, tls: tlsIn(secrets) };
-  const { ports, programs, status } = await startCluster(
+  const { ports, programs, status, start } = await startCluster(
     new Map(commands),
     { '/secret/': `${secrets}/` },
     options,
   );
-  for (const { httpGet } of [container.livenessProbe, container.readinessProbe]) {
-    expect(httpGet.scheme).toBe('HTTPS');
-    for (const http of ports) {
+  const { template } = objects.find(({ kind }) => kind === 'Deployment').spec;
+  expect(template.metadata.labels).not.toMatchObject(spec.selector.matchLabels);
+  const [replica] = template.spec.containers;
+  expect(replica.command).toBeUndefined();
+  const replicaHttp = await start('replica', replica.args);
+  await expect
+    .poll(status, { timeout: 60_000, interval: 500 })
+    .toMatch(/^OK: .* (following|slow) +0$/ms);
+  const requests = [{ type: 'execute', stmt: { sql: 'select 1' } }, { type: 'close' }];
+  expect(await pipeline(replicaHttp, 'quorate-replicas', secrets, { requests })).toMatchObject({
+    results: [{ type: 'ok' }, { type: 'ok' }],
+  });
+  const pods = [
+    ...ports.map((http) => ({ ...container, http })),
+    { ...replica, http: replicaHttp },
+  ];
+  for (const { livenessProbe, readinessProbe, http } of pods) {
+    for (const { httpGet } of [livenessProbe, readinessProbe]) {
+      expect(httpGet.scheme).toBe('HTTPS');
       await expect
         .poll(() => answer(`https://${http}${httpGet.path}`), { timeout: 20_000 })
         .toBe(200);

@@ -1,0 +1,66 @@
+# Replicas of the cluster in quorate.yaml. They need no stable name or volume, so they can be scaled and replaced freely.
+apiVersion: v1
+kind: Service
+metadata:
+  name: quorate-replicas
+spec:
+  selector: { app: quorate-replica }
+  ports:
+    - { name: https, port: 8080 }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: quorate-replicas
+spec:
+  replicas: 2
+  selector:
+    matchLabels: { app: quorate-replica }
+  template:
+    metadata:
+      # With the members' label, their PodDisruptionBudget would count these pods too.
+      labels: { app: quorate-replica }
+    spec:
+      terminationGracePeriodSeconds: 30
+      securityContext: { runAsUser: 1000, runAsNonRoot: true, fsGroup: 1000 }
+      containers:
+        - name: quorate
+          image: quorate
+          args:
+            - start
+            - --replica
+            - --join=quorate-0.quorate:9001,quorate-1.quorate:9001,quorate-2.quorate:9001
+            - --dir=/data
+            # The leader connects to this port at the pod's IP address.
+            - --bind=0.0.0.0:9001
+            - --cert=/secret/cluster.crt
+            - --key=/secret/cluster.key
+            - --ca=/secret/ca.crt
+            - --http=0.0.0.0:8080
+            - --http-token-file=/secret/tokens
+          ports:
+            - { name: node, containerPort: 9001 }
+            - { name: https, containerPort: 8080 }
+          livenessProbe:
+            httpGet: { path: /healthz, port: https, scheme: HTTPS }
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /serving, port: https, scheme: HTTPS }
+            timeoutSeconds: 5
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: secret, mountPath: /secret, readOnly: true }
+      volumes:
+        - name: data
+          emptyDir: { sizeLimit: 10Gi }
+        - name: secret
+          secret:
+            secretName: quorate
+            defaultMode: 0440
+            # A replica needs neither of the encryption keys.
+            items:
+              - { key: cluster.crt, path: cluster.crt }
+              - { key: cluster.key, path: cluster.key }
+              - { key: ca.crt, path: ca.crt }
+              - { key: tokens, path: tokens }
