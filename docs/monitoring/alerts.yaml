@@ -4,7 +4,11 @@ groups:
     rules:
       - alert: QuorateNodeDown
         # A target counts as a node if its job is named quorate, or if it has served Quorate's metrics within a week.
-        expr: up{job="quorate"} == 0 or (up == 0 and on (job, instance) last_over_time(quorate_state[7d])) or quorate_state{state=~"busy|stopped"} == 1
+        # A replica may go at any time, unless a member has had the same address.
+        expr: >-
+          (up{job="quorate"} == 0 or (up == 0 and on (job, instance) last_over_time(quorate_state[7d])))
+          unless on (job, instance) (last_over_time(quorate_replica_state[7d]) unless on (job, instance) last_over_time(quorate_is_member[7d]))
+          or quorate_state{state=~"busy|stopped"} == 1
         for: 1m
         annotations: { summary: '{{ $labels.instance }} is down or not responding', see: 'operate/disk-lost.md' }
       - alert: QuorateMemberSilent
@@ -16,7 +20,7 @@ groups:
         for: 30s
         annotations: { summary: 'the cluster has no leader, so nothing can be written', see: 'operate/troubleshooting.md' }
       - alert: QuorateServesNobody
-        expr: quorate_is_member == 0 or (quorate_is_voter == 1 and quorate_has_leader == 0)
+        expr: quorate_is_member == 0 or (quorate_is_voter == 1 and quorate_has_leader == 0) or quorate_replica_state{state="cut-off"} == 1
         for: 2m
         annotations: { summary: '{{ $labels.instance }} has no leader or is not a cluster member, so it cannot serve clients', see: 'operate/troubleshooting.md' }
       - alert: QuorateTwoClusters
@@ -49,6 +53,10 @@ groups:
         expr: quorate_healthy == 0
         for: 1m
         annotations: { summary: '{{ $labels.instance }} is running, but is not making progress: run quorate status to see the cause', see: 'operate/slow-node.md' }
+      - alert: QuorateReplicaForwards
+        expr: quorate_replica_state{state="current"} == 0
+        for: 30m
+        annotations: { summary: 'the replica {{ $labels.instance }} is running, but answers no reads itself', see: 'operate/replicas.md#check-a-replica' }
       - alert: QuorateSlowDisk
         expr: histogram_quantile(0.99, rate(quorate_log_write_duration_seconds_bucket[5m])) > 0.5
         for: 5m

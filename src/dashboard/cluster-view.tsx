@@ -8,6 +8,7 @@ import type { MemberSample, Sample } from './history.ts';
 import { MemberActions } from './member-actions.tsx';
 import { PageLink } from './page-link.tsx';
 import type { ClusterReport, MemberReport } from './public.ts';
+import { ReplicaTable } from './replica-table.tsx';
 import { type Column, Table } from './table.tsx';
 import type { ViewProps } from './view.ts';
 
@@ -19,6 +20,7 @@ export function ClusterView({ live, cluster }: ViewProps) {
   const { kind, sign, title } = healthOf(cluster, isStale);
   const member = members.find(({ address }) => address === chosen);
   const unhealthy = members.filter(({ problem }) => problem !== undefined);
+  const hindered = cluster.replicas?.filter(({ reason }) => reason !== '');
   return (
     <>
       <section class={`verdict ${kind}`} role="status">
@@ -37,6 +39,11 @@ export function ClusterView({ live, cluster }: ViewProps) {
       {unhealthy.map(({ address, problem }) => (
         <p key={address} class="notice bad">
           <b>{address}</b> {problem}
+        </p>
+      ))}
+      {hindered?.map(({ id, address, reason }) => (
+        <p key={id} class="notice">
+          <b>Replica {address}:</b> {reason}
         </p>
       ))}
       {warnings.map((warning) => (
@@ -67,6 +74,7 @@ export function ClusterView({ live, cluster }: ViewProps) {
           keyOf={(row) => row.address}
         />
       </section>
+      <ReplicaTable cluster={cluster} />
     </>
   );
 }

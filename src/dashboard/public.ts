@@ -5,6 +5,8 @@ import type {
   LatencyHistogram,
   NodeMeasurements,
   ProfileReport,
+  ReplicaLag,
+  ReplicaReport,
 } from '../common/metrics/public.ts';
 
 /** A member of the cluster, with the same health assessment as `quorate status` shows. */
@@ -30,6 +32,16 @@ export interface MemberReport {
   readonly clockMs?: number | undefined;
 }
 
+/** A node with the option `replica`, as `quorate status` shows it. */
+export interface ListedReplica {
+  readonly id: string;
+  readonly address: string;
+  readonly state: ReplicaLag['state'] | ReplicaReport['state'];
+  /** Log entries that the leader has and this replica lacks; missing if unknown. */
+  readonly lag?: number | undefined;
+  readonly reason: string;
+}
+
 export interface ClusterReport {
   /** Time of the answer, in ms since 1970. */
   readonly at: number;
@@ -45,6 +57,8 @@ export interface ClusterReport {
   /** Findings that do not make the cluster unhealthy, such as a member that alone is unencrypted. */
   readonly warnings?: readonly string[] | undefined;
   readonly members: readonly MemberReport[];
+  /** Missing if no replica is known. */
+  readonly replicas?: readonly ListedReplica[] | undefined;
   readonly databases: readonly string[];
   /** The newest scheduled backup, and the time up to which later writes are saved; missing if none are made. */
   readonly backup?: Pick<BackupReport, 'last' | 'loggedTo'> | undefined;

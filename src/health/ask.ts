@@ -1,6 +1,7 @@
 import type { Cluster } from '../client/index.ts';
 import { CLOSED_AFTER_HANDSHAKE, codeOf, isError, QuorateError } from '../common/base/index.ts';
 import type { WorkProgress } from '../common/metrics/index.ts';
+import { replicaStates } from './replicas.ts';
 import {
   type ClusterReplies,
   newestMembers,
@@ -22,15 +23,18 @@ export async function askMembers(
   starting: AskStarting,
 ): Promise<ClusterReplies> {
   const answers = await askAll(cluster, servers);
+  const askAlso = async (addresses: readonly string[]): Promise<void> => {
+    const others = [...new Set(addresses)].filter((address) => !answers.has(address));
+    for (const [address, answer] of await askAll(cluster, others)) answers.set(address, answer);
+  };
+  // A replica knows the leader before it has a list of the members.
+  const replicas = replicaStates(answers);
+  await askAlso(replicas.flatMap(({ leader }) => leader?.address ?? []));
   let members = newestMembers(answers.values());
   // C dqlite nodes report no status, only their member list, and only while they have a leader.
   if (members.length === 0 && [...answers.values()].some(({ kind }) => kind === 'c')) {
     members = await cluster.members({ timeoutMs: STATUS_TIMEOUT_MS }).catch(() => []);
   }
-  const askAlso = async (addresses: readonly string[]): Promise<void> => {
-    const others = [...new Set(addresses)].filter((address) => !answers.has(address));
-    for (const [address, answer] of await askAll(cluster, others)) answers.set(address, answer);
-  };
   // While a cluster is being bootstrapped, some of its nodes are not members yet.
   const peers = statusReportsOf(answers.values()).flatMap(
     ({ bootstrap }) => bootstrap?.peers ?? [],

@@ -18,6 +18,7 @@ import { contradictionProblems, mismatchWarnings } from './mismatches.ts';
 import { leaseWarnings } from './missing-leases.ts';
 import { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 import { replacementFlags } from './replacement.ts';
+import { type ReplicaHealth, replicaStates, replicasAmong, withoutReplicas } from './replicas.ts';
 import {
   type HealthContext,
   rejoinAdvice,
@@ -43,6 +44,8 @@ import {
 
 export interface ClusterHealth extends Availability {
   readonly members: readonly MemberHealth[];
+  /** The nodes with the option `replica`, which never change `ok`; undefined = none is known. */
+  readonly replicas?: readonly ReplicaHealth[] | undefined;
   /** The newest scheduled backup, and how far later writes are saved; undefined if none is reported. */
   readonly backup: Pick<BackupReport, 'last' | 'loggedTo' | 'lagMs'> | undefined;
   readonly logDowngrade?: DowngradeProgress | undefined;
@@ -53,7 +56,22 @@ export interface ClusterHealth extends Availability {
 /** A clock that differs this much from the leader's is reported, as it skews timestamps. Less may be latency. */
 const CLOCK_SKEW_MS = 10_000;
 
-export function assessCluster({ members, answers }: ClusterReplies): ClusterHealth {
+export function assessCluster(replies: ClusterReplies): ClusterHealth {
+  const replicas = replicasAmong(replies);
+  if (replicas.length === 0) return assessMembers(replies);
+  const others = withoutReplicas(replies, replicas);
+  const health = assessMembers(others);
+  // A replica is no survivor, so the advice for a lost majority does not apply.
+  const isUnknown = [...others.answers.values()].every(({ kind }) => kind === 'none');
+  return {
+    ...health,
+    summary: isUnknown ? 'STATE UNKNOWN: a replica answers, but no member does' : health.summary,
+    replicas,
+    warnings: [...health.warnings, ...leaseWarnings(replicaStates(replies.answers))],
+  };
+}
+
+function assessMembers({ members, answers }: ClusterReplies): ClusterHealth {
   const clusters = clustersAmong(answers.values());
   if (clusters.length > 1) return splitHealth(clusters, answers);
   const states = statusReportsOf(answers.values());

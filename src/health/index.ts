@@ -5,6 +5,7 @@ export { diagnoseLeaderless } from './leaderless.ts';
 export { memberFacts } from './member-facts.ts';
 export { copyReadiness, nodeReadiness } from './node-readiness.ts';
 export { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
+export type { ReplicaHealth } from './replicas.ts';
 export { resourceWarnings } from './resource-warnings.ts';
 export { foreignAddresses, splitBrainWarning } from './split-brain.ts';
 export {

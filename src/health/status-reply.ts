@@ -38,7 +38,10 @@ export function statusReportsOf(answers: Iterable<StatusReply>): readonly Status
 /** Returns the member list of the node with the highest commit index; empty if no answering node has a cluster. */
 export function newestMembers(answers: Iterable<StatusReply>): readonly Member[] {
   const known = statusReportsOf(answers).filter(({ members }) => members.length > 0);
-  return known.toSorted((one, other) => other.commit - one.commit)[0]?.members ?? [];
+  // A replica that has missed a restore or a revert can have the highest index, so its list is the last resort.
+  const ofMembers = known.filter(({ replica }) => replica === undefined);
+  const best = ofMembers.length > 0 ? ofMembers : known;
+  return best.toSorted((one, other) => other.commit - one.commit)[0]?.members ?? [];
 }
 
 /** The leader of a cluster, as its nodes name it. */

@@ -4,7 +4,6 @@ export { COMMANDS } from '../../../src/cli/main.ts';
 export { FIXED_LIMITS } from '../../../src/common/base/fixed-limits.ts';
 export { LIMITS } from '../../../src/common/base/limits.ts';
 export { exposition } from '../../../src/common/metrics/exposition.ts';
-export { nodeMetrics } from '../../../src/common/metrics/families.ts';
 export { SchemaMeter } from '../../../src/migrations/schema-metrics.ts';
 export { limitDefault } from '../../../src/settings/limit-options.ts';
-export { measured } from '../../../test/support/metrics/measured.ts';
+export { allMetrics } from '../../../test/support/metrics/measured.ts';

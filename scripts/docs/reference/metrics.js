@@ -11,8 +11,8 @@ const DURING_BACKFILL = {
 };
 const REMAINING_ROWS = { labels: { namespace: 'app', migration: 'backfill' }, value: 1 };
 
-export function metricParts({ exposition, measured, nodeMetrics, SchemaMeter }) {
-  const metrics = nodeMetrics(measured());
+export function metricParts({ exposition, allMetrics, SchemaMeter }) {
+  const metrics = allMetrics();
   const ofNode = exposition(metrics, 'prometheus');
   const missing = Object.keys(metrics).find((name) => !ofNode.includes(`# HELP ${name} `));
   if (missing) throw new Error(`test/support/metrics/measured.ts has no value for ${missing}`);

@@ -28,7 +28,8 @@ export const deleteCommand: Command = {
     'an empty database.\n\n' +
     "The deleted data stays in the members' logs, snapshots and page files until they are overwritten, and in " +
     "earlier backups. With --purge, the command also revokes the database's tokens, waits until no member's data " +
-    'directory contains the data, and lists the backups that still do. You can repeat a purge, or purge a ' +
+    'directory contains the data, and lists the backups that still do. Replicas (start --replica) may keep ' +
+    'the data in encrypted files until they restart. You can repeat a purge, or purge a ' +
     'database that was deleted earlier.',
   options: {
     ...CONNECTION_OPTIONS,

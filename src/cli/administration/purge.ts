@@ -6,6 +6,7 @@ import {
 } from '../../backups/index.ts';
 import { type Cluster, type PurgeResult, purgeDatabase } from '../../client/index.ts';
 import { messageOf, namesText, printable } from '../../common/base/index.ts';
+import { askAll, leaderOf } from '../../health/index.ts';
 import type { ClusterDatabase } from '../../migrations/index.ts';
 import { type CommandInput, s3Of } from '../../settings/index.ts';
 import { type Connection, withDatabase } from '../connection-options.ts';
@@ -80,6 +81,7 @@ async function purge(
   printLine(
     `purged: no member's data directory contains data of ${name} any more (${members.join(', ')})`,
   );
+  for (const line of await replicaLines(cluster, result)) printLine(line);
   if (result.sharedTokens.length > 0) {
     printLine(
       `these tokens were not revoked, because they also give access to other databases: ${namesText(result.sharedTokens)}`,
@@ -106,6 +108,21 @@ function waitReporter(): (reasons: readonly string[]) => void {
     }
     dueAt = next;
   };
+}
+
+/** Says what remains on replicas, unless the leader reports that it has none. */
+async function replicaLines(cluster: Cluster, { members }: PurgeResult): Promise<string[]> {
+  const answers = await askAll(
+    cluster,
+    members.map(({ address }) => address),
+  );
+  const leader = leaderOf({ members, answers })?.state;
+  if (leader !== undefined && leader.replicas === undefined) return [];
+  const addresses = leader?.replicas?.map(({ address }) => address).sort();
+  return [
+    `replicas were not purged (${addresses?.join(', ') ?? 'if there are any'}): their files may keep the data until they restart, encrypted with a key that is only in their memory. ` +
+      'A replica that is cut off may be missing from this list, and can return the data to local and session reads for up to a minute',
+  ];
 }
 
 async function backupLines(

@@ -9,6 +9,7 @@ import {
   assessCluster,
   type ClusterHealth,
   type MemberHealth,
+  type ReplicaHealth,
   statusReportsOf,
 } from '../../health/index.ts';
 import { type CommandInput, DEFAULT_ADDRESS } from '../../settings/index.ts';
@@ -51,9 +52,9 @@ export const statusCommand: Command = {
   summary: 'show whether the cluster is healthy, and what to do if not',
   usage: 'quorate status [-s HOST:PORT,…] [--watch] [--json]',
   description:
-    'Prints one line for each member, and works without a leader. Pass as many members to -s as you know; the rest are discovered ' +
+    'Prints one line for each member and replica, and works without a leader. Pass as many members to -s as you know; the rest are discovered ' +
     'through those that answer. Without -s, the command asks the default address of `quorate start` on this host.\n\n' +
-    'The exit code is 0 if the cluster is healthy, and 1 if it is not.',
+    'The exit code is 0 if the cluster is healthy, and 1 if it is not. Replicas do not affect it. Name a replica in -s to see why it forwards its reads.',
   options: {
     ...CONNECTION_OPTIONS,
     '-w, --watch': 'refresh the status every 2 s, until Ctrl-C',
@@ -79,7 +80,8 @@ async function runStatus(input: CommandInput): Promise<number> {
       const status = { ...withCompleteCommands(assessCluster(asked), input), locks: found.flat() };
       if (input.has('watch') && process.stdout.isTTY) process.stdout.write(CLEAR_SCREEN);
       printResult(input, plain(status), () => textOf(status));
-      if (!input.has('servers') && !status.members.some(({ answers }) => answers)) {
+      const isSilent = !status.replicas && !status.members.some(({ answers }) => answers);
+      if (!input.has('servers') && isSilent) {
         console.error(NO_NODE_HINT);
       }
       if (!input.has('watch')) return status.ok ? 0 : 1;
@@ -121,14 +123,19 @@ async function locksIn(connection: Connection, name: string): Promise<readonly H
   return locks.map((lock) => ({ database: name, ...lock }));
 }
 
-function plain({ members, ...health }: Status): object {
-  return { ...health, members: members.map((each) => ({ ...each, id: each.id?.toString() })) };
+function plain({ members, replicas, ...health }: Status): object {
+  const withStringId = (node: MemberHealth | ReplicaHealth): object => ({
+    ...node,
+    id: node.id?.toString(),
+  });
+  return { ...health, members: members.map(withStringId), replicas: replicas?.map(withStringId) };
 }
 
-function textOf({ ok, summary, members, backup, logDowngrade, locks, warnings }: Status): string {
+function textOf(status: Status): string {
+  const { ok, summary, members, replicas = [], backup, logDowngrade, locks, warnings } = status;
   const rows = members.map((member) => Object.values(COLUMNS).map((cell) => cell(member)));
   const table = reportTable(Object.keys(COLUMNS), rows);
-  const work = members.flatMap((each) =>
+  const work = [...members, ...replicas].flatMap((each) =>
     each.work.map((one) => `${each.address} is ${workText(one)}`),
   );
   const problems = members.flatMap(problemLine);
@@ -141,12 +148,22 @@ function textOf({ ok, summary, members, backup, logDowngrade, locks, warnings }:
     heading,
     '',
     table,
+    ...replicaLines(replicas),
     ...backups,
     ...downgradeLines(logDowngrade),
     ...held,
     ...inProgress,
     ...findings,
   ].join('\n');
+}
+
+function replicaLines(replicas: readonly ReplicaHealth[]): readonly string[] {
+  if (replicas.length === 0) return [];
+  const rows = replicas.map(({ address, state, lag }) => [address, state, lag?.toString() ?? '']);
+  const reasons = replicas.flatMap(({ address, reason }) =>
+    reason === '' ? [] : ['', `Replica ${address}: ${reason}`],
+  );
+  return ['', reportTable(['replica', 'state', 'lag'], rows), ...reasons];
 }
 
 function downgradeLines(progress: Status['logDowngrade']): readonly string[] {

@@ -12,6 +12,7 @@ const ALERTED = {
   WRITE_QUEUE_TIMEOUT: 0,
 };
 const STATES = ['running', 'starting', 'busy', 'stopped'] as const;
+const REPLICA_STATES = ['current', 'copying', 'forwarding', 'cut-off'] as const;
 
 /** Returns a node's measurements as Prometheus metrics. */
 export function nodeMetrics(measured: NodeMeasurements): Metrics {
@@ -19,6 +20,7 @@ export function nodeMetrics(measured: NodeMeasurements): Metrics {
     ofNode,
     ofRaft,
     ofHealth,
+    ofReplicas,
     ofRequests,
     ofConcurrent,
     ofLog,
@@ -58,8 +60,10 @@ function ofNode(measured: NodeMeasurements): Metrics {
       seconds(certificateEndsAt),
     ],
     quorate_encrypted: [
-      '1 if the data directory is encrypted. The label key_id identifies the key.',
-      [{ labels: { key_id: encryptionKeyId }, value: encryptionKeyId === '' ? 0 : 1 }],
+      '1 if the data directory is encrypted. The label key_id identifies the key. Not reported by replicas.',
+      measured.raft?.replica
+        ? []
+        : [{ labels: { key_id: encryptionKeyId }, value: encryptionKeyId === '' ? 0 : 1 }],
     ],
     quorate_log_messages_total: [
       'Number of messages that the node has logged, by level.',
@@ -79,10 +83,18 @@ function ofNode(measured: NodeMeasurements): Metrics {
 
 function ofRaft({ raft }: NodeMeasurements): Metrics {
   const others = raft?.members.filter(({ lag }) => lag !== undefined) ?? [];
+  // Alerts on these metrics are about members, and a healthy replica would raise them.
+  const member = raft?.replica === undefined ? raft : undefined;
   return {
-    quorate_is_leader: ['1 if this node is the leader.', raft && raft.role === 'leader'],
+    quorate_is_leader: [
+      '1 if this node is the leader. Not reported by replicas.',
+      member && member.role === 'leader',
+    ],
     quorate_has_leader: ['1 if this node knows which node is the leader.', raft && !!raft.leader],
-    quorate_is_member: ['1 if this node is a member of a cluster.', raft && !!raft.memberRole],
+    quorate_is_member: [
+      '1 if this node is a member of a cluster. Not reported by replicas.',
+      member && !!member.memberRole,
+    ],
     quorate_is_voter: ['1 if this node is a voter.', raft && raft.memberRole === 'voter'],
     quorate_quarantined: [
       '1 if this node is quarantined: it may have lost data, so it does not vote.',
@@ -92,7 +104,10 @@ function ofRaft({ raft }: NodeMeasurements): Metrics {
       'Number of voters in the cluster, according to this node.',
       raft?.members.filter(({ role }) => role === 'voter').length,
     ],
-    quorate_raft_term: ['Current Raft term, which increases with each election.', raft?.term],
+    quorate_raft_term: [
+      'Current Raft term, which increases with each election. Not reported by replicas.',
+      member?.term,
+    ],
     quorate_raft_last_index: ['Index of the last entry in the Raft log.', raft?.lastIndex],
     quorate_raft_commit_index: ['Index of the last committed Raft log entry.', raft?.commit],
     quorate_raft_applied_index: [
@@ -125,7 +140,7 @@ function ofHealth({ raft }: NodeMeasurements): Metrics {
   const { condition, health, members = [] } = raft ?? {};
   return {
     quorate_healthy: [
-      '1 if this node is healthy: its disk works, it reaches the leader, and it has the recent writes. Not reported by spares.',
+      '1 if this node is healthy: its disk works, it reaches the leader, and it has the recent writes. Not reported by spares or replicas.',
       condition && condition === 'healthy',
     ],
     quorate_caught_up_age_seconds: [
@@ -145,6 +160,31 @@ function ofHealth({ raft }: NodeMeasurements): Metrics {
       members
         .filter((each) => each.condition !== undefined)
         .map((each) => ({ labels: labels(each), value: each.condition === 'healthy' ? 1 : 0 })),
+    ],
+  };
+}
+
+function ofReplicas({ raft }: NodeMeasurements): Metrics {
+  const { replica, replicas = [] } = raft ?? {};
+  return {
+    quorate_replica_state: [
+      'State of this replica: 1 for the state that it is in, 0 for the others. Reported by replicas only.',
+      replica &&
+        REPLICA_STATES.map((state) => ({
+          labels: { state },
+          value: state === replica.state ? 1 : 0,
+        })),
+    ],
+    quorate_replica_lag_entries: [
+      'Number of log entries by which a replica is behind the leader. Reported by the leader only.',
+      replicas.map(({ address, lag }) => ({ labels: { address }, value: lag })),
+    ],
+    quorate_replica_slow: [
+      '1 if a replica gets no read lease, because it would delay writes. Reported by the leader only.',
+      replicas.map(({ address, state }) => ({
+        labels: { address },
+        value: state === 'slow' ? 1 : 0,
+      })),
     ],
   };
 }

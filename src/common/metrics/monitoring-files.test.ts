@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { type ParsedSample, parseExposition } from '../../../test/support/exposition-parser.ts';
-import { measured } from '../../../test/support/metrics/measured.ts';
+import { measured, measuredReplica } from '../../../test/support/metrics/measured.ts';
 import { exposition } from './exposition.ts';
 import { nodeMetrics } from './families.ts';
 import type { NodeMeasurements } from './public.ts';
@@ -18,7 +18,7 @@ function scrape(measurements: NodeMeasurements): readonly ParsedSample[] {
   return [...parseExposition(text, 'prometheus').values()].flatMap(({ samples }) => samples);
 }
 
-const SERVED = new Set(scrape(measured()).map(({ name }) => name));
+const SERVED = new Set([measured(), measuredReplica()].flatMap(scrape).map(({ name }) => name));
 
 function namesIn(expression: string): readonly string[] {
   return expression.match(/\b(?:quorate|process)_\w+/g) ?? [];
@@ -73,4 +73,17 @@ test('every metric is explained where it is served', () => {
 test('the manual names metrics that exist', () => {
   const names = Object.keys(nodeMetrics(measured()));
   for (const name of namesIn(file('operate/monitoring.md'))) expect(names).toContain(name);
+});
+
+test('a replica reports none of the metrics by which alerts judge members', () => {
+  const ofReplica = new Set(scrape(measuredReplica()).map(({ name }) => name));
+  expect([...SERVED].filter((name) => !ofReplica.has(name)).sort()).toEqual([
+    'quorate_encrypted',
+    'quorate_healthy',
+    'quorate_is_leader',
+    'quorate_is_member',
+    'quorate_raft_term',
+    'quorate_replica_lag_entries',
+    'quorate_replica_slow',
+  ]);
 });

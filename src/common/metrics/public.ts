@@ -160,6 +160,10 @@ export interface RaftMeasurements {
   /** Number of times that this node became leader. */
   readonly elections: number;
   readonly members: readonly MemberMeasurements[];
+  /** Set on a node with the option `replica`. */
+  readonly replica?: ReplicaReport | undefined;
+  /** On the leader: the replicas to which it sends the log; missing if there are none. */
+  readonly replicas?: readonly Omit<ReplicaLag, 'id'>[] | undefined;
 }
 
 /** A member of the cluster, as this node sees it. */

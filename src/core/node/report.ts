@@ -37,6 +37,8 @@ export function nodeReport(
       checkpointIndex: log.checkpointIndex,
       elections: counters.elections,
       members: members(status),
+      replica: status.replica,
+      replicas: status.replicas?.map(({ address, state, lag }) => ({ address, state, lag })),
     },
     log: {
       bytes: log.bytes,

@@ -82,3 +82,12 @@ test.each([
   expect(ok).toBe(false);
   expect(summary).toContain(word);
 });
+
+test('a replica that has stopped is not advised to join', async () => {
+  const raft = { ...RAFT, replica: { state: 'current', reason: '' } };
+  expect(await report({ state: 'stopped', raft })).toMatchObject({
+    ok: false,
+    summary: 'the node has stopped',
+    members: [],
+  });
+});

@@ -45,7 +45,8 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
   const { nodeAddress, startingWork, client, measurements } = context;
   const { events: _events, slowStatements: _slow, ...node } = await measurements();
   const shared = { at: node.at, address: node.address, node };
-  if (node.raft === undefined) {
+  // A replica that does not answer would be taken for a node that has yet to join.
+  if (node.raft === undefined || (node.raft.replica !== undefined && node.state !== 'running')) {
     return { ...shared, ok: false, summary: SILENT[node.state], members: [], databases: [] };
   }
   // A node that is busy or stopped may not answer with the member list, so take the members from its last metrics.
@@ -92,6 +93,7 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
     summary: complete(summary),
     warnings: warnings.map(complete),
     members: reports,
+    replicas: health.replicas?.map((replica) => ({ ...replica, id: String(replica.id) })),
     databases: inOrder(databases),
     backup,
   };

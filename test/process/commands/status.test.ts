@@ -66,3 +66,43 @@ test('names who holds a lock, and how many wait for it', async () => {
   });
   await database.close();
 });
+
+test('the status, the metrics and a purge name a replica, and all is well when it has gone', async () => {
+  const [leaderHttp, http, address] = [await freePort(), await freePort(), await freePort()].map(
+    (port) => `127.0.0.1:${port}`,
+  );
+  const leader = await startInProcess(join(root, 'leader'), { http: { address: leaderHttp } });
+  await leader.database('app').execute('create table t (x)');
+  const status = (...args: string[]) => quorateInProcess(['status', '-s', ...args]);
+  const get = async (url: string): Promise<string> => (await fetch(`http://${url}`)).text();
+  const purge = async (): Promise<string> =>
+    (await quorateInProcess(['delete', '-s', leader.address, 'old', '--purge', '--yes'])).stdout;
+  expect(await purge()).not.toContain('replica');
+  expect(await get(`${leaderHttp}/metrics`)).not.toContain('quorate_replica_');
+
+  const flags = ['--replica', '--join', leader.address, '--http', http];
+  const { program } = await startProgram(join(root, 'scratch'), flags, address);
+  const patient = { timeout: 60_000, interval: 250 };
+  const listing = (state: string): object => ({
+    code: 0,
+    stdout: expect.stringMatching(`\n${address} +${state} +0\n`),
+  });
+  await expect.poll(() => status(address), patient).toMatchObject(listing('current'));
+  await expect.poll(() => status(leader.address), patient).toMatchObject(listing('following'));
+  expect(JSON.parse((await status(address, '--json')).stdout)).toMatchObject({
+    members: [{ address: leader.address }],
+    replicas: [{ id: expect.any(String), address }],
+  });
+  await expect.poll(() => get(`${http}/readyz`), patient).toBe('ok\n');
+  await expect
+    .poll(() => get(`${http}/metrics`), patient)
+    .toContain('quorate_replica_state{state="current"} 1');
+  await expect
+    .poll(() => get(`${leaderHttp}/metrics`), patient)
+    .toContain(`quorate_replica_lag_entries{address="${address}"} 0`);
+  expect(await purge()).toContain(`replicas were not purged (${address})`);
+
+  await program.stop('SIGKILL');
+  const withoutFollower = { code: 0, stdout: expect.not.stringContaining('following') };
+  await expect.poll(() => status(leader.address), patient).toMatchObject(withoutFollower);
+});

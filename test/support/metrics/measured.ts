@@ -1,3 +1,5 @@
+import type { Metrics } from '../../../src/common/metrics/exposition.ts';
+import { nodeMetrics } from '../../../src/common/metrics/families.ts';
 import { NO_LOCKS } from '../../../src/common/metrics/index.ts';
 import { Latency } from '../../../src/common/metrics/latency.ts';
 import type { NodeMeasurements } from '../../../src/common/metrics/public.ts';
@@ -35,6 +37,7 @@ export function measured(more: Partial<NodeMeasurements> = {}): NodeMeasurements
       snapshotIndex: 0,
       checkpointIndex: 0,
       elections: 1,
+      replicas: [{ address: 'r1:9001', state: 'slow', lag: 7 }],
       members: [
         { id: '18446744073709551615', address: 'n1:9001', role: 'voter' },
         {
@@ -89,4 +92,18 @@ export function measured(more: Partial<NodeMeasurements> = {}): NodeMeasurements
     droppedLogMessages: 1,
     ...more,
   };
+}
+
+/** The measurements of a replica that has caught up. */
+export function measuredReplica(): NodeMeasurements {
+  const { raft } = measured();
+  const replica = { state: 'current', reason: '' } as const;
+  const absent = { memberRole: undefined, condition: undefined, replicas: undefined };
+  return measured({ raft: raft && { ...raft, ...absent, role: 'follower', replica } });
+}
+
+/** Every metric with a value, although no single node reports them all. */
+export function allMetrics(): Metrics {
+  const { quorate_replica_state } = nodeMetrics(measuredReplica());
+  return { ...nodeMetrics(measured()), quorate_replica_state };
 }
