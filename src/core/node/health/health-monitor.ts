@@ -64,6 +64,10 @@ export class HealthMonitor {
     await Promise.all([closing, this.#diskProbe]).finally(() => this.#timer?.cancel());
   }
 
+  get isDiskStalled(): boolean {
+    return this.#isDiskStalled;
+  }
+
   own(): HealthEvidence {
     const { raft, epochs, replica } = this.#node;
     // A leader has the pages of its own entries, although a long statement may keep the SQL thread from saying so.

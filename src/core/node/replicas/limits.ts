@@ -12,7 +12,7 @@ export const REPLICA_LIMITS = {
   behindMs: 5_000,
   /** Data of this age answers no read at all, which bounds how long purged rows can be read. */
   expiredMs: 60_000,
-  /** After this many copies that compaction has overtaken, a replica pauses before each further one. */
+  /** After this many copies that compaction has overtaken, or that did not fit, a replica pauses before each further one. */
   futileCopies: 3,
   futilePauseMs: 60_000,
 } as const;

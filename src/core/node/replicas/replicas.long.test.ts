@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
+import { type DiskCall, type DiskFault, SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
 import { Cluster, failureOf } from '../../../../test/support/node/cluster.ts';
 import { logIndex } from '../../../common/base/index.ts';
 import { ABILITIES, READ_LEASES } from '../../../common/wire/index.ts';
@@ -203,6 +203,60 @@ describe('with three voters', () => {
     }
     await cluster.when(() => reportOf()?.reason.includes('writes faster') === true);
     await cluster.run(REPLICA_LIMITS.futilePauseMs + 2_000);
+    expect(reportOf()?.state).toBe('current');
+  });
+
+  test('replicas that the leader cannot reach keep no other from copying', async () => {
+    const { cluster: name } = cluster.node(1n).who({ id: REPLICA, address: '', start: undefined });
+    const question = { abilities: ABILITIES, cluster: name, commit: logIndex(0), leaves: false };
+    for (const id of [10n, 11n])
+      cluster.node(1n).follow({ ...question, id, address: addressOf(id) });
+    await startReplica();
+    expect(listed().map(({ state }) => state)).toEqual(['silent', 'silent', 'following']);
+  });
+
+  /** Starts a replica whose disk gets a fault as soon as it writes the copy. */
+  async function launchWith(
+    fault: (call: DiskCall, disk: SimulatedDisk) => DiskFault | undefined,
+  ): Promise<void> {
+    const { random, scheduler: clock } = cluster;
+    const disk: SimulatedDisk = new SimulatedDisk({
+      random,
+      clock,
+      latencyMs: { min: 0, max: 0 },
+      fault: (call) => (call.name.includes('snapshot') ? fault(call, disk) : undefined),
+    });
+    cluster.process(REPLICA).disk = disk;
+    await launch();
+  }
+
+  test('a replica whose disk hangs gives up its turn to copy, and says so', async () => {
+    let release: (() => void) | undefined;
+    await launchWith((_, disk) => {
+      release ??= disk.hang('all');
+      return undefined;
+    });
+    await cluster.run(20_000);
+    expect(listed()).toEqual([]);
+    expect(reportOf()?.reason).toContain('does not respond');
+    release?.();
+    await cluster.when(() => reportOf()?.state === 'current');
+  });
+
+  test('a replica without space for the copy does not keep the leader sending, and says so', async () => {
+    let isFull = true;
+    await launchWith(({ kind }) => {
+      if (!isFull || !kind.startsWith('write')) return undefined;
+      return { kind: 'error', code: 'ENOSPC' };
+    });
+    await cluster.run(20_000);
+    const failures = cluster
+      .process(REPLICA)
+      .warnings.filter((text) => text.includes('not be received'));
+    expect(failures).toHaveLength(REPLICA_LIMITS.futileCopies);
+    expect(reportOf()?.reason).toContain('free space');
+    isFull = false;
+    await cluster.run(REPLICA_LIMITS.futilePauseMs);
     expect(reportOf()?.state).toBe('current');
   });
 

@@ -58,7 +58,7 @@ export class Subscribers {
     if (this.#admitted.size >= replicas)
       return `the leader already has ${replicas} replicas, which is the limit`;
     const needsCopy = commit === 0 || raft.log.termOf(commit) === undefined;
-    const copying = [...this.#admitted.values()].filter((each) => this.#isCopying(each));
+    const copying = [...this.#admitted.values()].filter((each) => this.#holdsTurn(each));
     if (needsCopy && copying.length >= copies) return WAITS_FOR_TURN;
     this.#admitted.set(id, {
       ...question,
@@ -92,6 +92,12 @@ export class Subscribers {
     return (this.#node.raft.subscriber(id)?.match ?? 0) < copiesUpTo;
   }
 
+  /** A replica that this leader cannot reach would otherwise keep the others waiting, each time that it asks. */
+  #holdsTurn(admission: Admission): boolean {
+    const wasHeard = this.#node.raft.subscriber(admission.id)?.heardAt !== undefined;
+    return wasHeard ? this.#isCopying(admission) : this.#stateOf(admission) === 'copying';
+  }
+
   /**
    * Called when Raft wants to send a snapshot, and returns whether to do so. A replica gets one in its turn. If it needs
    * another, it must ask again, so that a slow one neither occupies the leader nor keeps others from copying.
@@ -99,7 +105,14 @@ export class Subscribers {
   allowSnapshot(to: NodeId): boolean {
     const admission = this.#admitted.get(to);
     if (admission === undefined) return true;
-    const isAllowed = this.#isCopying(admission) && !admission.hasHadSnapshot;
+    // A replica that answers late may find that its turn has gone to another.
+    const served = [...this.#admitted.values()].filter(
+      (each) => each.hasHadSnapshot && this.#isCopying(each),
+    );
+    const isAllowed =
+      this.#isCopying(admission) &&
+      !admission.hasHadSnapshot &&
+      served.length < REPLICA_LIMITS.copies;
     admission.hasHadSnapshot = true;
     if (!isAllowed) this.#forget(to, 'a replica has to copy the data again');
     return isAllowed;

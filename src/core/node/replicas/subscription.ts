@@ -27,10 +27,13 @@ const NEVER = Number.NEGATIVE_INFINITY;
 const RESTART = 'Restart this replica, so that it copies the data again';
 const TOO_SLOW =
   'the cluster writes faster than this replica copies, so it tries again only once a minute. Give it a faster CPU, disk or network';
+const NO_SPACE = 'its directory has too little free space for the data. Give it a larger disk';
+const DISK_STALLED = 'its disk does not respond. Check the device, or replace this replica';
 
 interface FollowingNode extends DiallingNode {
   readonly replica: Replica;
-  readonly health: { spareReachedLeader(): void };
+  readonly health: { readonly isDiskStalled: boolean; spareReachedLeader(): void };
+  readonly snapshots: { readonly installsWithoutSpace: number };
 }
 
 /** A leader's last answer, for as long as no log arrives. */
@@ -104,6 +107,8 @@ export class Subscription {
     else this.#searchIfDue();
     this.#judgeData(isFed);
     this.#logChange();
+    // The leader still gets answers, and so would let this replica keep its turn to copy for good.
+    if (isFed && !this.isCurrent && this.#diskProblem() !== undefined) void this.#unsubscribe();
   }
 
   stop(): void {
@@ -114,6 +119,10 @@ export class Subscription {
   /** Tells the leader, so that it need not wait for silence. Never rejects. */
   async leave(): Promise<void> {
     this.stop();
+    await this.#unsubscribe();
+  }
+
+  async #unsubscribe(): Promise<void> {
     if (this.#asked !== undefined) await this.#follow(this.#asked.address, true);
   }
 
@@ -197,7 +206,7 @@ export class Subscription {
       return 'the leader is in an earlier term than this replica. If the members were reverted to a snapshot, restart this replica';
     if ((who.abilities & SERVES_REPLICAS) === 0n)
       return 'the leader runs a release before 0.6: upgrade the members';
-    return this.#isResting() ? TOO_SLOW : await this.#askForLog(who);
+    return this.#diskProblem() ?? this.#reasonToPause() ?? (await this.#askForLog(who));
   }
 
   async #askForLog(who: WhoResponse): Promise<string | undefined> {
@@ -214,12 +223,19 @@ export class Subscription {
     return answer.refusal;
   }
 
-  /** Whether to spare the leader another copy for now. */
-  #isResting(): boolean {
-    const { counters, options, raft } = this.#node;
+  #diskProblem(): string | undefined {
+    const { consensus, health } = this.#node;
+    if (consensus.isDiskFull) return NO_SPACE;
+    return health.isDiskStalled ? DISK_STALLED : undefined;
+  }
+
+  /** Returns why to spare the leader another copy for now. */
+  #reasonToPause(): string | undefined {
+    const { counters, options, raft, snapshots } = this.#node;
     const { futileCopies, futilePauseMs } = REPLICA_LIMITS;
-    if (counters.snapshotsInstalled - this.#usefulCopies < futileCopies) return false;
-    return options.clock.now() - raft.leaderHeardAt < futilePauseMs;
+    if (options.clock.now() - raft.leaderHeardAt >= futilePauseMs) return undefined;
+    if (snapshots.installsWithoutSpace >= futileCopies) return NO_SPACE;
+    return counters.snapshotsInstalled - this.#usefulCopies >= futileCopies ? TOO_SLOW : undefined;
   }
 
   async #follow(leader: string, leaves: boolean): Promise<FollowResponse | undefined> {

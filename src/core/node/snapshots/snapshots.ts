@@ -52,6 +52,8 @@ export class Snapshots {
   #receiver: SnapshotReceiver | undefined;
   /** True if the last snapshot from the leader did not fit on disk. The next is loaded without using the page file. */
   #didNotFit = false;
+  /** How many snapshots have not fitted since the last one that was installed. Only this class changes it. */
+  installsWithoutSpace = 0;
 
   constructor(node: SnapshotNode) {
     this.#node = node;
@@ -254,6 +256,7 @@ export class Snapshots {
   #notInstalled(error: unknown, ms: number): void {
     if (this.#node.stopping) return;
     this.#didNotFit = isFull(error);
+    if (this.#didNotFit) this.installsWithoutSpace++;
     // The leader tries again after a pause, and that attempt may get further.
     if (this.#didNotFit)
       this.#node.fullDisk.lackedSpace(this.#node.timers.electionTimeoutMs + 2 * ms);
@@ -267,6 +270,7 @@ export class Snapshots {
     if (this.#node.stopping) return;
     this.#node.counters.snapshotsInstalled++;
     this.#didNotFit = false;
+    this.installsWithoutSpace = 0;
     this.restored(bytes, 0);
     this.#checkpointer.shorten();
     // The checkpoint still fits the log, but has the wrong pages.
