@@ -177,9 +177,9 @@ export class Invariants {
     throw new Violation('GATE', `${id} answers a request that came when nobody was known to lead`);
   }
 
-  /** Returns the index of the last entry that has changed a database on any node; 0 = none. */
-  lastChange(database: string): number {
-    return this.#state.lastChanges.get(database) ?? 0;
+  /** Returns the index of the last entry up to `limit` that has changed a database on any node; 0 = none. */
+  lastChange(database: string, limit = Number.POSITIVE_INFINITY): number {
+    return this.#state.changes.get(database)?.findLast((index) => index <= limit) ?? 0;
   }
 
   /** LIN: the version of an answer has the last change before its request, whichever rows the request reads (M29). */

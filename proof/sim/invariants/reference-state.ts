@@ -17,8 +17,8 @@ const COUNTERS = [24, 92, 96] as const;
  */
 export class ReferenceState {
   readonly #pages = new Map<string, number[]>();
-  /** Index of the last entry that has changed a database, by its name. */
-  readonly lastChanges = new Map<string, LogIndex>();
+  /** Indexes of the entries that have changed a database, by its name. */
+  readonly changes = new Map<string, LogIndex[]>();
   #hash = 0;
   readonly #history: { readonly index: LogIndex; readonly hash: number }[] = [];
 
@@ -35,7 +35,9 @@ export class ReferenceState {
     const left = size.deleted ? 0 : size.pages;
     for (const dropped of pages.splice(left)) this.#hash ^= dropped ?? 0;
     this.#pages.set(database, pages);
-    this.lastChanges.set(database, index);
+    const changes = this.changes.get(database) ?? [];
+    changes.push(index);
+    this.changes.set(database, changes);
     this.#history.push({ index, hash: this.#hash });
   }
 

@@ -27,12 +27,14 @@ export class Replicas {
   readonly #strikes = new Map<ReplicaSlot, Promise<void>>();
   #areFaultsOver = false;
 
-  constructor(world: World, environment: Environment) {
+  constructor(world: World, environment: Environment, database: string) {
     const { profile } = world;
     const formats = profile.formats === 'wrong deltas' ? profile.formats : 'format 2';
     const own: Environment = {
       ...environment,
       random: world.stream('replica processes'),
+      // A real replica waits for no sync.
+      diskLatencyMs: { min: 0.05, max: 0.2 },
       isReticent: () => false,
       formats: new LogFormats(
         world.stream('replica log formats'),
@@ -44,7 +46,7 @@ export class Replicas {
     this.fleet = new Fleet(own, 0, LAST_MEMBER_ID);
     this.#slots = Array.from(
       { length: profile.replicas?.count ?? 0 },
-      (_, i) => new ReplicaSlot(world, this.fleet, `replica-${i + 1}`),
+      (_, i) => new ReplicaSlot(world, this.fleet, `replica-${i + 1}`, database),
     );
   }
 

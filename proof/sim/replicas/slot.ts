@@ -3,11 +3,11 @@ import type { Fleet } from '../world/fleet.ts';
 import type { SimulatedProcess } from '../world/process.ts';
 import type { ProgramHost } from '../world/program.ts';
 import type { World } from '../world/world.ts';
+import { readSteadily } from './steady-reader.ts';
 
 const NEW_ADDRESS_SHARE = 0.7;
-/** Share of the replicas that keep their lease, as under a steady stream of reads, which would be costly to simulate. */
-const BUSY_SHARE = 0.6;
-const WANT_LEASE_EVERY_MS = 500;
+/** Share of the replicas that have a steady reader. */
+const BUSY_SHARE = 0.75;
 
 /** One replica after another, each with a new id and an empty disk. Its programs go on with the next one. */
 export class ReplicaSlot implements ProgramHost {
@@ -15,13 +15,15 @@ export class ReplicaSlot implements ProgramHost {
   readonly address: string;
   starts = 0;
   readonly #name: string;
+  readonly #database: string;
   readonly #world: World;
   readonly #fleet: Fleet;
   readonly #random: Random;
   #process: SimulatedProcess | undefined;
   #earlierLeasedReads = 0;
 
-  constructor(world: World, fleet: Fleet, name: string) {
+  constructor(world: World, fleet: Fleet, name: string, database: string) {
+    this.#database = database;
     this.address = `${name}:9000`;
     this.#name = name;
     this.#world = world;
@@ -63,7 +65,10 @@ export class ReplicaSlot implements ProgramHost {
     this.#process = process;
     process.replica = { of: world.fleet.addresses, network: world.clientNetwork(address) };
     await process.start('wait');
-    if (this.#random.float() < BUSY_SHARE) keepLease(process);
+    if (this.#random.float() >= BUSY_SHARE) return;
+    readSteadily(must(process.started), address, this.#database).catch((error: unknown) =>
+      world.fail(error),
+    );
   }
 
   /** Ends the replica as `close` does. */
@@ -78,9 +83,4 @@ export class ReplicaSlot implements ProgramHost {
     this.#earlierLeasedReads = this.leasedReads;
     this.#fleet.scrap(this.process, power);
   }
-}
-
-function keepLease(process: SimulatedProcess): void {
-  process.published?.reads.wantLease();
-  process.started?.clock.after(WANT_LEASE_EVERY_MS, () => keepLease(process));
 }

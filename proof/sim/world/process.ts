@@ -501,7 +501,9 @@ export class SimulatedProcess {
         this.#ended(new Error(`node ${this.id} stopped: ${event.reason}`));
       }
     });
-    const watched = watchedServices(node, (database) => this.#arrives(clock, database));
+    const watched = watchedServices(node, (database, begunAt) =>
+      this.#arrives(clock, database, begunAt),
+    );
     const services = formats.isOlder(this.id)
       ? lacking(READS_FORMAT_2 | SERVES_REPLICAS, watched)
       : watched;
@@ -529,14 +531,15 @@ export class SimulatedProcess {
   }
 
   /** Called when a request arrives that must see everything that is committed (N4). */
-  #arrives(clock: ProcessClock, database: string): ReturnType<Arrival> {
+  #arrives(clock: ProcessClock, database: string, begunAt?: LogIndex): ReturnType<Arrival> {
     const { invariants } = this.#environment;
     const moment = invariants.answers.now();
-    const changedAt = invariants.lastChange(database);
+    const changedAt = invariants.lastChange(database, begunAt);
     return (consistency, index) => {
       if (!clock.alive) return;
       this.#guard(() => {
-        if (consistency === 'linearizable') invariants.answered(this.id, moment);
+        if (consistency === 'linearizable' && begunAt === undefined)
+          invariants.answered(this.id, moment);
         if (index !== undefined) invariants.hasRead(this.id, database, index, changedAt);
       });
     };

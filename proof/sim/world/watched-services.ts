@@ -17,8 +17,11 @@ const SAYS_SOMETHING: ReadonlySet<string> = new Set(['SQLITE_CONSTRAINT', 'SQLIT
 /** Called when an answer is sent that depends on the content of the database. A failure has no `index`. */
 type Departure = (consistency: 'linearizable' | 'lease', index: LogIndex | undefined) => void;
 
-/** Called when a request arrives. */
-export type Arrival = (database: string) => Departure;
+/**
+ * Called when a request arrives. A read-only transaction that moves here from a program (M36) has begun earlier, at the
+ * index `begunAt`. It was confirmed then, which READ and LEASE check.
+ */
+export type Arrival = (database: string, begunAt?: LogIndex) => Departure;
 
 /** Returns the services of a node, and reports when requests arrive and answers leave. */
 export function watchedServices(node: NodeServices, arrives: Arrival): NodeServices {
@@ -29,7 +32,7 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
     leaderHint: () => node.leaderHint(),
     staysSilent: (member) => node.staysSilent(member),
     isLeader: () => node.isLeader(),
-    openSession: (options) => watchedSession(node.openSession(options), arrives),
+    openSession: (options) => watchedSession(node.openSession(options), options.readOnly, arrives),
     execute: (request, sink) => node.execute(request, watchedSink(request, sink, arrives)),
     watch: (after, sink) => node.watch(after, sink),
     readIndex: (timeoutMs) => node.readIndex(timeoutMs),
@@ -74,7 +77,7 @@ function watchedSink(request: NodeRequest, sink: AnswerSink, arrives: Arrival): 
 }
 
 /** For a transaction, the time of its beginning counts, and for requests that wait the arrival of the first one. */
-function watchedSession(session: NodeSession, arrives: Arrival): NodeSession {
+function watchedSession(session: NodeSession, isReadOnly: boolean, arrives: Arrival): NodeSession {
   let leaves: Departure = () => undefined;
   let unanswered = 0;
   return {
@@ -82,7 +85,9 @@ function watchedSession(session: NodeSession, arrives: Arrival): NodeSession {
       return session.inTransaction;
     },
     submit: (request, sink) => {
-      if (!session.inTransaction && unanswered === 0) leaves = arrives(request.database);
+      const isMoved = isReadOnly && request.consistency === 'session';
+      if (!session.inTransaction && unanswered === 0)
+        leaves = arrives(request.database, isMoved ? request.minimumIndex : undefined);
       unanswered++;
       const end = (result: RequestResult): void => {
         unanswered--;

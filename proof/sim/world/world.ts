@@ -183,7 +183,7 @@ export class World {
       profile.addresses,
       OTHER_LAST_ID,
     );
-    this.replicas = new Replicas(this, environment);
+    this.replicas = new Replicas(this, environment, DATABASE);
     this.admin = this.client('admin');
     this.churn = new Churn(this);
     this.participants = only === 'upgrades' ? this.#participants() : undefined;
