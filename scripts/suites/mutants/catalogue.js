@@ -14,6 +14,7 @@ import { pipelines } from './pipelines.js';
 import { raft } from './raft.js';
 import { reads } from './reads.js';
 import { regressions } from './regressions.js';
+import { replicas } from './replicas.js';
 import { schema } from './schema.js';
 import { signals } from './signals.js';
 import { space } from './space.js';
@@ -40,6 +41,7 @@ export const MUTANTS = [
   ...logFormat,
   ...node,
   ...reads,
+  ...replicas,
   ...bootstrap,
   ...memory,
   ...pages,

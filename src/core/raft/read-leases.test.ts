@@ -16,7 +16,7 @@ const cut =
 
 /** A leader and two followers, the first of which asks for leases. */
 class Three extends Leased {
-  readonly holder: VirtualNode;
+  holder: VirtualNode;
   readonly third: VirtualNode;
 
   constructor(members = '1,2,3') {
@@ -234,5 +234,59 @@ describe('the read lease that a follower grants to the leader (M26)', () => {
       run.step(node, { kind: 'gone', peer: run.leader.id });
     while (run.cluster.leaders().length === 1) run.passWithoutLeader(5);
     expect(run.index).toBeUndefined();
+  });
+});
+
+describe('the read lease of a replica', () => {
+  /** Returns a cluster whose holder is a replica with a lease. */
+  function withReplica(): Three {
+    const run = new Three();
+    run.holder = must(run.cluster.nodes.get(9n));
+    run.step(run.leader, { kind: 'subscribed', peer: { id: 9n, address: 'n9' } });
+    run.settle();
+    expect(renew(run)).toBeGreaterThan(0);
+    return run;
+  }
+
+  function renew(run: Three): number {
+    run.request(run.leader, run.third);
+    return run.request();
+  }
+
+  const hasNewLeader = (run: Three): boolean =>
+    run.cluster.leaders().some((node) => node !== run.leader);
+
+  test('has ended before the other two voters elect a leader (R13)', () => {
+    const run = withReplica();
+    while (!hasNewLeader(run)) {
+      run.request();
+      run.passWithoutLeader(5);
+    }
+    expect(run.indexOf(run.holder)).toBeUndefined();
+  });
+
+  test('delays a handover, and is not renewed meanwhile (R14)', () => {
+    const run = withReplica();
+    run.step(run.leader, { kind: 'transfer', target: run.third.id, tag: 1 });
+    expect(
+      run.withoutHolder(
+        () => hasNewLeader(run),
+        () => renew(run),
+      ),
+    ).toBe(HURRIED_MS);
+  });
+
+  test('keeps a leader with a full disk from ordering an election (R14)', () => {
+    const run = withReplica();
+    run.write();
+    run.cluster.failPersist(run.leader);
+    expect(run.withoutHolder(() => run.cluster.leaders().length > 0)).toBeGreaterThan(HURRIED_MS);
+  });
+
+  test('is honoured when the leader forgets the replica (R11)', () => {
+    const run = withReplica();
+    run.step(run.leader, { kind: 'unsubscribed', peer: run.holder.id });
+    const index = run.write();
+    expect(run.withoutHolder(() => raftOf(run.leader).commit >= index)).toBe(HURRIED_MS);
   });
 });
