@@ -9,7 +9,7 @@ const options = {
   hash: sha256,
   turn,
   seed: 1,
-  hours: 0.003,
+  hours: 0.004,
   profile: { replicas: { count: 2, faultEveryMs: 2_000 } },
 };
 

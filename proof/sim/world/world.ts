@@ -17,8 +17,6 @@ import type { TokenSource } from '../../../src/core/server/index.ts';
 import { SchemaWitness } from '../checkers/index.ts';
 import { Invariants, Violation } from '../invariants/invariants.ts';
 import { isPatient, type Profile } from '../profile/profile.ts';
-import { Replicas } from '../replicas/replicas.ts';
-import type { ReplicaSlot } from '../replicas/slot.ts';
 import type { DiskView } from '../twins/disk.ts';
 import { SimulatedNetwork } from '../twins/network.ts';
 import { Scheduler } from '../twins/scheduler.ts';
@@ -38,6 +36,8 @@ import type { NodeCode } from './node-code.ts';
 import { OlderMembers } from './older-members.ts';
 import type { Environment, SimulatedProcess } from './process.ts';
 import { HostingProgram } from './program.ts';
+import { Replicas } from './replicas/replicas.ts';
+import type { ReplicaSlot } from './replicas/slot.ts';
 
 /** The database of all runs. */
 export const DATABASE = 'sim';
@@ -324,7 +324,7 @@ export class World {
       member: program?.id,
       localServer: slot && {
         address: slot.address,
-        dial: () => network.dial(slot.process.address, DIAL_MS),
+        dial: () => network.dial(slot.machine.address, DIAL_MS),
       },
       token,
     });

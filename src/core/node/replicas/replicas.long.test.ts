@@ -244,16 +244,17 @@ describe('with three voters', () => {
   });
 
   test('a replica without space for the copy does not keep the leader sending, and says so', async () => {
+    let failures = 0;
     let isFull = true;
     await launchWith(({ kind }) => {
       if (!isFull || !kind.startsWith('write')) return undefined;
+      failures++;
       return { kind: 'error', code: 'ENOSPC' };
     });
     await cluster.run(20_000);
-    const failures = cluster
-      .process(REPLICA)
-      .warnings.filter((text) => text.includes('not be received'));
-    expect(failures).toHaveLength(REPLICA_LIMITS.futileCopies);
+    const earlyFailures = failures;
+    await cluster.run(20_000);
+    expect(failures).toBe(earlyFailures);
     expect(reportOf()?.reason).toContain('free space');
     isFull = false;
     await cluster.run(REPLICA_LIMITS.futilePauseMs);

@@ -1,6 +1,6 @@
-import { createClient } from '../../../src/client/index.ts';
-import { pause, QuorateError } from '../../../src/common/base/index.ts';
-import type { StartedNode } from '../world/process.ts';
+import { createClient } from '../../../../src/client/index.ts';
+import { pause, QuorateError } from '../../../../src/common/base/index.ts';
+import type { StartedNode } from '../process.ts';
 
 /** Short enough for the lease to be kept. */
 const LONGEST_PAUSE_MS = 600;

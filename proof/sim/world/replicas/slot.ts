@@ -1,8 +1,8 @@
-import { must, type NodeId, type Random } from '../../../src/common/base/index.ts';
-import type { Fleet } from '../world/fleet.ts';
-import type { SimulatedProcess } from '../world/process.ts';
-import type { ProgramHost } from '../world/program.ts';
-import type { World } from '../world/world.ts';
+import { must, type NodeId, type Random } from '../../../../src/common/base/index.ts';
+import type { Fleet } from '../fleet.ts';
+import type { SimulatedProcess } from '../process.ts';
+import type { ProgramHost } from '../program.ts';
+import type { ReplicaWorld } from './replica-world.ts';
 import { readSteadily } from './steady-reader.ts';
 
 const NEW_ADDRESS_SHARE = 0.7;
@@ -16,13 +16,13 @@ export class ReplicaSlot implements ProgramHost {
   starts = 0;
   readonly #name: string;
   readonly #database: string;
-  readonly #world: World;
+  readonly #world: ReplicaWorld;
   readonly #fleet: Fleet;
   readonly #random: Random;
-  #process: SimulatedProcess | undefined;
+  #machine: SimulatedProcess | undefined;
   #earlierLeasedReads = 0;
 
-  constructor(world: World, fleet: Fleet, name: string, database: string) {
+  constructor(world: ReplicaWorld, fleet: Fleet, name: string, database: string) {
     this.#database = database;
     this.address = `${name}:9000`;
     this.#name = name;
@@ -32,24 +32,24 @@ export class ReplicaSlot implements ProgramHost {
   }
 
   /** The newest replica, which may have ended. */
-  get process(): SimulatedProcess {
-    return must(this.#process);
+  get machine(): SimulatedProcess {
+    return must(this.#machine);
   }
 
   get id(): NodeId {
-    return this.process.id;
+    return this.machine.id;
   }
 
   get node(): ProgramHost['node'] {
-    return this.process.node;
+    return this.machine.node;
   }
 
   get published(): ProgramHost['published'] {
-    return this.process.published;
+    return this.machine.published;
   }
 
   get formats(): ProgramHost['formats'] {
-    return this.process.formats;
+    return this.machine.formats;
   }
 
   /** The reads that its replicas have answered under a lease, by their own counters. */
@@ -60,13 +60,13 @@ export class ReplicaSlot implements ProgramHost {
   async start(): Promise<void> {
     const world = this.#world;
     const isMoved = ++this.starts === 1 || this.#random.float() < NEW_ADDRESS_SHARE;
-    const address = isMoved ? `${this.#name}-${this.starts}:9000` : this.process.address;
-    const process = this.#fleet.create(address);
-    this.#process = process;
-    process.replica = { of: world.fleet.addresses, network: world.clientNetwork(address) };
-    await process.start('wait');
+    const address = isMoved ? `${this.#name}-${this.starts}:9000` : this.machine.address;
+    const machine = this.#fleet.create(address);
+    this.#machine = machine;
+    machine.replica = { of: world.fleet.addresses, network: world.clientNetwork(address) };
+    await machine.start('wait');
     if (this.#random.float() >= BUSY_SHARE) return;
-    readSteadily(must(process.started), address, this.#database).catch((error: unknown) =>
+    readSteadily(must(machine.started), address, this.#database).catch((error: unknown) =>
       world.fail(error),
     );
   }
@@ -81,6 +81,6 @@ export class ReplicaSlot implements ProgramHost {
   /** With `power`, its connections stay half open. */
   kill(power: boolean): void {
     this.#earlierLeasedReads = this.leasedReads;
-    this.#fleet.scrap(this.process, power);
+    this.#fleet.scrap(this.machine, power);
   }
 }

@@ -1,9 +1,9 @@
-import { type Random, randomBelow } from '../../../src/common/base/index.ts';
-import { around } from '../profile/fault-plan.ts';
-import { routesOf } from '../twins/bottlenecks.ts';
-import { betweenMagnitudes } from '../twins/statement-times.ts';
-import { type Cuts, drawPartition, isolate } from '../world/partitions.ts';
-import type { World } from '../world/world.ts';
+import { type Random, randomBelow } from '../../../../src/common/base/index.ts';
+import { around } from '../../profile/fault-plan.ts';
+import { routesOf } from '../../twins/bottlenecks.ts';
+import { betweenMagnitudes } from '../../twins/statement-times.ts';
+import { type Cuts, drawPartition, isolate } from '../partitions.ts';
+import type { ReplicaWorld } from './replica-world.ts';
 import type { ReplicaSlot } from './slot.ts';
 
 /** Mean time until the next replica starts. */
@@ -12,7 +12,7 @@ const GAP_MS = 300;
 const DURATION_MS = { least: 100, most: 14_000 };
 
 interface Scene {
-  readonly world: World;
+  readonly world: ReplicaWorld;
   readonly slot: ReplicaSlot;
   readonly random: Random;
 }
@@ -33,19 +33,19 @@ export const OF_THE_REPLICA: ReplicaFaults = {
     scene.slot.kill(scene.random.float() < 0.5);
     return startNext(scene);
   },
-  freeze: ({ world, slot, random }) => slot.process.pause(world.scheduler.now() + duration(random)),
+  freeze: ({ world, slot, random }) => slot.machine.pause(world.scheduler.now() + duration(random)),
   'slow disk': (scene) =>
-    endLater(scene, scene.slot.process.disk.slowDown(betweenMagnitudes(scene.random, 5, 300))),
+    endLater(scene, scene.slot.machine.disk.slowDown(betweenMagnitudes(scene.random, 5, 300))),
   'full or hung disk': (scene) => {
-    const { disk } = scene.slot.process;
+    const { disk } = scene.slot.machine;
     endLater(scene, scene.random.float() < 0.5 ? disk.fillUp(disk.usedBytes) : disk.hang('all'));
   },
   'narrow link': (scene) => {
     const bytesPerMs = betweenMagnitudes(scene.random, 30, 3000);
-    endLater(scene, scene.world.network.narrow(routesOf(scene.slot.process.address), bytesPerMs));
+    endLater(scene, scene.world.network.narrow(routesOf(scene.slot.machine.address), bytesPerMs));
   },
   partition: (scene) => {
-    const { address } = scene.slot.process;
+    const { address } = scene.slot.machine;
     const cuts = drawPartition(scene.random, [address, ...scene.world.fleet.addresses]);
     const own = cuts.filter((hosts) => hosts.includes(address));
     endLater(scene, cut(scene, own));
@@ -57,14 +57,14 @@ export const WITH_THE_LEADER: ReplicaFaults = {
   ...OF_THE_REPLICA,
   'partition with the leader': (scene) => {
     const { fleet, scheduler, profile } = scene.world;
-    const side = [scene.slot.process.address, ...(fleet.leader ? [fleet.leader.address] : [])];
+    const side = [scene.slot.machine.address, ...(fleet.leader ? [fleet.leader.address] : [])];
     const others = fleet.addresses.filter((address) => !side.includes(address));
     const cuts = side.flatMap((address) => isolate(others, address));
     scheduler.after(around(scene.random, 3 * profile.electionTimeoutMs), cut(scene, cuts));
   },
   'partition during a handover': (scene) => {
     const { fleet, admin } = scene.world;
-    endLater(scene, cut(scene, isolate(fleet.addresses, scene.slot.process.address)));
+    endLater(scene, cut(scene, isolate(fleet.addresses, scene.slot.machine.address)));
     admin.cluster.transfer(undefined, { timeoutMs: 2000 }).catch(() => undefined);
   },
 };
@@ -73,7 +73,7 @@ export const WITH_THE_LEADER: ReplicaFaults = {
 export async function strike(faults: ReplicaFaults, scene: Scene): Promise<void> {
   const names = Object.keys(faults);
   const name = names[randomBelow(scene.random, names.length)];
-  scene.world.say(`fault of ${scene.slot.process.address}: ${name}`);
+  scene.world.say(`fault of ${scene.slot.machine.address}: ${name}`);
   await faults[name](scene);
 }
 

@@ -1,11 +1,11 @@
-import { randomBelow } from '../../../src/common/base/index.ts';
-import { around } from '../profile/fault-plan.ts';
-import { isFaultless } from '../profile/profile.ts';
-import { Fleet } from '../world/fleet.ts';
-import { LogFormats } from '../world/log-formats.ts';
-import type { Environment } from '../world/process.ts';
-import type { World } from '../world/world.ts';
+import { randomBelow } from '../../../../src/common/base/index.ts';
+import { around } from '../../profile/fault-plan.ts';
+import { isFaultless } from '../../profile/profile.ts';
+import { Fleet } from '../fleet.ts';
+import { LogFormats } from '../log-formats.ts';
+import type { Environment } from '../process.ts';
 import { GRACEFUL, OF_THE_REPLICA, type ReplicaFaults, strike, WITH_THE_LEADER } from './faults.ts';
+import type { ReplicaWorld } from './replica-world.ts';
 import { ReplicaSlot } from './slot.ts';
 
 /** Ids of replicas are above this one. */
@@ -21,13 +21,13 @@ export interface ReplicaCounts {
 /** The replicas of a run, which come and go beside whatever else happens. There may be none. */
 export class Replicas {
   readonly fleet: Fleet;
-  readonly #world: World;
+  readonly #world: ReplicaWorld;
   readonly #slots: readonly ReplicaSlot[];
   /** The last fault of each slot. */
   readonly #strikes = new Map<ReplicaSlot, Promise<void>>();
   #areFaultsOver = false;
 
-  constructor(world: World, environment: Environment, database: string) {
+  constructor(world: ReplicaWorld, environment: Environment, database: string) {
     const { profile } = world;
     const formats = profile.formats === 'wrong deltas' ? profile.formats : 'format 2';
     const own: Environment = {
@@ -96,7 +96,7 @@ export class Replicas {
     for (;;) {
       await world.sleep(around(random, everyMs));
       // A frozen process cannot close.
-      await world.sleep(world.network.standstill(slot.process.address));
+      await world.sleep(world.network.standstill(slot.machine.address));
       if (this.#areFaultsOver) return;
       const struck = strike(faults, { world, slot, random });
       this.#strikes.set(slot, struck);

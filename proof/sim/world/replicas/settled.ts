@@ -1,5 +1,5 @@
-import { Violation } from '../invariants/violation.ts';
-import type { World } from '../world/world.ts';
+import { Violation } from '../../invariants/violation.ts';
+import type { World } from '../world.ts';
 
 /** A replica whose copies were futile pauses for a minute. */
 const SETTLE_MS = 90_000;
