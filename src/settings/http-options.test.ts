@@ -24,8 +24,6 @@ test.each(Object.entries(ENCODINGS))(
     const file = join(root, 'tokens');
     const tokens = ['one', 'tw#o'];
     const [source] = credentialSources(new CommandInput({ 'http-token-file': file }), {
-      dir: root,
-      address: '127.0.0.1:1',
       http: { address: '127.0.0.1:2', tokens },
     });
     for (const end of ['\n', '\r\n', '\r']) {
