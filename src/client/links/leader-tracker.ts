@@ -113,12 +113,15 @@ export class LeaderTracker implements LinkEvents {
    * Throws NotAnswered if a remote node is in a different cluster than the node in this process. A member's address may
    * have been reused by another cluster, whose leader would accept our writes. The check passes if either node lists
    * the other as a member. It also passes if the local node has no members yet, since it is about to join the
-   * configured servers (M20).
+   * configured servers (M20). Nobody lists a replica, and its own list may be outdated, so the leader that the local
+   * node names passes too.
    */
   async #checkCluster(link: Link, call: Call): Promise<void> {
+    let leader: LeaderClaim | undefined;
     try {
       const own = await this.pool.get(this.local ?? '', call);
       this.#own = { id: own.nodeId, members: await own.members(call) };
+      leader = await own.leaderClaim(call);
     } catch {
       call.check();
     }
@@ -126,7 +129,8 @@ export class LeaderTracker implements LinkEvents {
     // Match a C dqlite node by its address, since it does not report its id (`nodeId` is 0).
     const isThere = (member: LinkMember): boolean =>
       link.nodeId === 0n ? sameAddress(member.address, link.address) : member.id === link.nodeId;
-    if (members.length > 0 && !members.some(isThere)) {
+    const isKnown = members.some(isThere) || (leader !== undefined && isThere(leader));
+    if (members.length > 0 && !isKnown) {
       const theirs = await link.members(call);
       if (!theirs.some((member) => member.id === id)) {
         throw new NotAnswered('the node at this address belongs to another cluster', false);

@@ -68,6 +68,8 @@ export interface RunResponse {
 }
 
 export interface LeaderClaim {
+  /** The leader's id; 0 if the node that was asked knows no leader. */
+  readonly id: NodeId;
   /** HOST:PORT of the leader, according to the node that was asked; '' if that node knows no leader. */
   readonly address: string;
   readonly self: boolean;

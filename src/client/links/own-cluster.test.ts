@@ -57,6 +57,17 @@ describe('the client of a node whose leader’s address now belongs to another c
   });
 });
 
+test('a leader is used if the local node names it, although neither lists the other, as on an outdated replica', async () => {
+  const cluster = clientOfB();
+  cluster.b.members = ['x:1'];
+  const newer = new FakeServer(cluster.network, { id: 7n, address: 'n:1' });
+  newer.members = ['n:1'];
+  cluster.lead(newer);
+  newer.setLeader(newer);
+  const db = cluster.client.database('d');
+  expect((await cluster.clock.until(db.execute(INSERT))).executedBy.address).toBe('n:1');
+});
+
 test('a leader that the local node does not list yet is used if it lists the local node', async () => {
   const cluster = clientOfB();
   cluster.b.members = ['x:1', 'b:1'];
@@ -64,6 +75,7 @@ test('a leader that the local node does not list yet is used if it lists the loc
   const newer = new FakeServer(cluster.network, { id: 7n, address: 'n:1' });
   newer.members = ['x:1', 'b:1', 'n:1'];
   cluster.lead(newer);
+  cluster.b.setLeader(cluster.a);
   newer.setLeader(newer);
   const db = cluster.client.database('d');
   expect((await cluster.clock.until(db.execute(INSERT))).executedBy.address).toBe('n:1');

@@ -10,7 +10,7 @@ import {
 } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import type { Call } from '../call.ts';
-import { NotAnswered, withoutTransaction } from '../call-errors.ts';
+import { hasCode, NotAnswered, withoutTransaction } from '../call-errors.ts';
 import type { StatementInfo } from '../types/index.ts';
 import type {
   LeaderClaim,
@@ -212,7 +212,7 @@ export class PlainLink implements Link {
     const { id, address } = await this.#ask((admin) => admin.expect('server', request, call));
     const self = sameAddress(address, this.address);
     if (self) this.nodeId = id;
-    return { address, self };
+    return { id, address, self };
   }
 
   /** Whether the node accepts an invalid member-list request, as only C dqlite 1.11 does (client-protocol.md §8.13). */
@@ -303,6 +303,8 @@ class PlainStream implements LinkStream {
     try {
       return await this.endpoint.watched(runPlain(session, run, call));
     } catch (error) {
+      // A C node closes the databases of its connections when it stops leading, and they stay closed if it leads again.
+      session.hasState ||= hasCode(error, 'CONNECTION_LOST');
       if (!session.inTransaction || !(error instanceof QuorateError)) throw error;
       session.inTransaction = await this.endpoint.watched(
         isInTransaction(session.connection, call),

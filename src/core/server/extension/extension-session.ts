@@ -289,8 +289,7 @@ export class ExtensionSession {
     });
   }
 
-  #sendLeader(): void {
-    const { leader, term } = this.#context.services.status();
+  #sendLeader({ leader, term } = this.#context.services.status()): void {
     const { id, address } = leader ?? { id: 0n, address: '' };
     const text = `${id} ${address}`;
     if (text === this.#leader) return;
@@ -388,13 +387,17 @@ export class ExtensionSession {
       case 'confirm':
         this.#send(confirmed(id, services.confirmVoter(request)));
         return;
-      case 'status':
+      case 'status': {
+        const status = services.status();
+        // A replica that gets no log finds its leaders by asking, which causes no event.
+        this.#sendLeader(status);
         this.#send({
           type: 'status',
           request: id,
-          json: statusJson(visibleStatus(services.status(), this.output.caller.rights)),
+          json: statusJson(visibleStatus(status, this.output.caller.rights)),
         });
         return;
+      }
       case 'follow':
         this.#send({ ...services.follow(request), type: 'follow', request: id });
         return;
