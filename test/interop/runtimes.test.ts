@@ -49,6 +49,14 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     expect(stdout).toMatch(new RegExp(`^tour on .*, ${name} .*: ok$`, 'm'));
   });
 
+  test.each(RUNTIMES)('a replica is refused in %s', async (_name, run) => {
+    const flags = ['--replica', '--join', `127.0.0.1:${await freePort()}`];
+    expect(await new Program([...run, PROGRAM, 'start', ...flags]).finish()).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('use Node.js, or make this instance a client'),
+    });
+  });
+
   test.each(RUNTIMES)('three nodes in %s keep their data when one is killed', async (name, run) => {
     const addresses: string[] = [];
     for (let i = 0; i < 3; i++) addresses.push(`127.0.0.1:${await freePort()}`);

@@ -3,6 +3,7 @@
 import { codeOf, messageOf, parseAddress, QuorateError } from '../../common/base/index.ts';
 import { directoryUser, sleep, systemClock } from '../../common/platform/index.ts';
 import type { SharedReplica } from '../in-process/leased-reader.ts';
+import { recordingLogger, standardErrorSink, withoutFailures } from '../logging.ts';
 import { startWatchingNode, type WatchingNode } from '../running-node.ts';
 import { isLoopback } from '../start/own-address.ts';
 import { certificateSource } from '../variables/certificate-files.ts';
@@ -12,7 +13,6 @@ import type {
   ReplicaSettings,
 } from '../variables/cluster-variables.ts';
 import { tokenSources } from '../variables/node-variables.ts';
-import { log } from './process-cluster.ts';
 
 /** How often a process looks whether another has the data directory, in ms. */
 export const DIRECTORY_POLL_MS = 500;
@@ -41,6 +41,7 @@ export async function startConfiguredNode(
     if (code === 'INSECURE') requireTls(node);
     if (code !== 'ADDRESS_IN_USE') throw error;
     if (node.replica) {
+      const log = recordingLogger(withoutFailures(node.log ?? standardErrorSink));
       // A script beside the application gets the same results as a client.
       log('warn', `this process runs no replica, and reads from the members: ${messageOf(error)}`);
       return undefined;

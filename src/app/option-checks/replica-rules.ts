@@ -1,4 +1,5 @@
 import { QuorateError, sameAddress } from '../../common/base/index.ts';
+import { isNode } from '../../common/platform/index.ts';
 import { isObject } from '../node-options/value-rules.ts';
 import type { StartOptions } from '../options.ts';
 
@@ -18,6 +19,10 @@ const OF_MEMBERS = {
 export function checkReplicaOptions(options: StartOptions): void {
   const { join = [], address } = options;
   const refuse = (why: string): QuorateError => new QuorateError('OPTIONS', `a replica ${why}`);
+  if (!isNode)
+    throw refuse(
+      'encrypts its files with a cipher that this JavaScript runtime lacks: use Node.js, or make this instance a client (connect, or QUORATE_SERVERS without QUORATE_REPLICA)',
+    );
   for (const [name, flag] of Object.entries(OF_MEMBERS)) {
     const value = Reflect.get(options, name);
     const parts = isObject(value) ? Object.values(value) : [value];

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
-import { lstat, mkdir, readdir, rm } from 'node:fs/promises';
+import { lstat, mkdir, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
-import { QuorateError, silent } from '../../common/base/index.ts';
-import { directoryUser, lockDirectory, makeTemporary } from '../../common/platform/index.ts';
+import { messageOf, QuorateError, silent } from '../../common/base/index.ts';
+import { directoryUser, lockDirectory } from '../../common/platform/index.ts';
 
 const PREFIX = 'quorate-replica-';
 /** A node writes this file once it has locked its directory. */
@@ -30,8 +30,7 @@ export async function makeScratchDirectory(root: string): Promise<ScratchDirecto
       `${root} is the data directory of a member, which its cluster may still count on. Start the replica without that directory, and remove the member with quorate cluster remove`,
     );
   }
-  await mkdir(root, { recursive: true }).catch(() => undefined);
-  const dir = await makeTemporary(root, PREFIX);
+  const dir = await createBelow(root);
   for (const name of await readdir(root).catch(() => []))
     if (name.startsWith(PREFIX)) await removeIfAbandoned(join(root, name)).catch(() => undefined);
   return {
@@ -46,6 +45,19 @@ export async function makeScratchDirectory(root: string): Promise<ScratchDirecto
       }
     },
   };
+}
+
+async function createBelow(root: string): Promise<string> {
+  try {
+    await mkdir(root, { recursive: true });
+    return await mkdtemp(join(root, PREFIX));
+  } catch (cause) {
+    throw new QuorateError(
+      'FILE_FAILED',
+      `this replica cannot keep its files in ${root}: ${messageOf(cause)}. Set dir (--dir, QUORATE_DIR) to a writable directory`,
+      { cause },
+    );
+  }
 }
 
 /** Removes what a killed replica of this user has left. Rejects if the replica still runs. */

@@ -5,7 +5,12 @@ import { parseAddress, QuorateError, sameAddress, settingsText } from '../../com
 import { Credentials } from '../../common/platform/index.ts';
 import type { TlsOptions, TlsTrust } from '../../common/platform/public.ts';
 import { checkTokenPath, clientTokenIn, UsageError } from '../../settings/index.ts';
-import { NODE_VARIABLES, type NodeExtras, nodeExtrasOf } from './node-variables.ts';
+import {
+  BACKUP_VARIABLES,
+  NODE_VARIABLES,
+  type NodeExtras,
+  nodeExtrasOf,
+} from './node-variables.ts';
 
 export interface NodeSettings extends NodeExtras {
   readonly replica?: undefined;
@@ -122,6 +127,9 @@ function clusterOf(variables: Environment): Pick<ClusterSettings, 'servers' | 'n
 }
 
 function replicaOf(variables: Environment): Pick<ClusterSettings, 'servers' | 'node'> {
+  const ofBackups = BACKUP_VARIABLES.filter((name) => name in variables);
+  if (ofBackups.length > 0)
+    throw invalid(`a replica makes no backups: set ${ofBackups.join(', ')} only on the members`);
   // A replica makes its own key, and may share its other variables with the members.
   const extras = nodeExtrasOf({ ...variables, QUORATE_KEY_FILE: undefined }, '');
   const [servers, other] = ['QUORATE_SERVERS', 'QUORATE_PEERS']
@@ -130,10 +138,6 @@ function replicaOf(variables: Environment): Pick<ClusterSettings, 'servers' | 'n
   if (servers === undefined || other !== undefined)
     throw invalid(
       "QUORATE_REPLICA needs the members' addresses, in either QUORATE_SERVERS or QUORATE_PEERS",
-    );
-  if (extras.backup !== undefined)
-    throw invalid(
-      'a replica makes no backups: set the QUORATE_BACKUP_* variables only on the members',
     );
   const location = { dir: variables.QUORATE_DIR, address: ownAddressOf(variables) };
   return { servers, node: { ...extras, ...location, replica: true, join: servers } };

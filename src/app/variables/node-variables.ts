@@ -4,6 +4,7 @@ import { CommandInput, encryptionKeyOf, type Options, UsageError } from '../../s
 import { credentialSources } from '../credentials/credential-files.ts';
 import type { CredentialSource } from '../credentials/watched-credentials.ts';
 import { DECLARATIONS, readNodeOptions } from '../node-options/declarations.ts';
+import { flagsIn } from '../node-options/flags.ts';
 import type { NodeOptions } from '../options.ts';
 
 /** The options that come from variables. */
@@ -26,11 +27,16 @@ const OPTIONS: Options = Object.assign(
   ...DECLARED.flatMap(([, { flags = {} }]) => Object.values(flags)),
 );
 
-export const NODE_VARIABLES: readonly NodeVariable[] = Object.keys(OPTIONS).map((option) => {
+export const NODE_VARIABLES: readonly NodeVariable[] = Object.keys(OPTIONS).map(variableOf);
+export const BACKUP_VARIABLES: readonly string[] = Object.keys(flagsIn('backups')).map(
+  (option) => variableOf(option).name,
+);
+
+function variableOf(option: string): NodeVariable {
   const [flag, value = ''] = option.split(' ');
   const name = `QUORATE_${flag.slice(2).toUpperCase().replaceAll('-', '_')}`;
   return { name, flag, isSwitch: value === '', isPath: /^(?:FILE|DIR)/.test(value) };
-});
+}
 
 /** Returns the options for a node with the data directory `dir`. Throws OPTIONS, with the names of the variables. */
 export function nodeExtrasOf(variables: Variables, dir: string): NodeExtras {
