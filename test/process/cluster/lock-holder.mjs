@@ -6,7 +6,7 @@ const BUSY_MS = 2_500;
 
 const [options, fault] = process.argv.slice(2);
 const node = await startNode({ ...JSON.parse(options), log: () => undefined });
-await node.ready();
+await node.ready({ local: true });
 const tx = await node.database('app').transaction('write', { idleMs: 60_000 });
 await tx.execute("INSERT INTO t VALUES ('holder')");
 await new Promise((resolve) => process.send('holding', resolve));
