@@ -304,6 +304,7 @@ class RunningNode implements WatchingNode {
 
   async #ready(options: ReadyOptions, application: InstanceReadiness): Promise<void> {
     const startedAt = systemClock.now();
+    let hasBegunCopy = false;
     for (;;) {
       options.signal?.throwIfAborted();
       // Check whether joining was refused, without waiting: racing with `undefined` returns at once if it is pending.
@@ -316,8 +317,11 @@ class RunningNode implements WatchingNode {
       if (isMember && refusal !== undefined) throw refusal;
       const copy = options.local ? copyReadiness(status) : SERVING;
       const { state, reason } = isMember ? overallReadiness([readiness, copy]) : own;
-      // Migrations and a replica's copy may take as long as they need, unless the caller sets a limit.
-      const limitMs = options.timeoutMs ?? (isMember ? Number.POSITIVE_INFINITY : READY_MS);
+      // Migrations and a replica's copy may take as long as they need, unless the caller sets a limit. A long copy must
+      // also outlast an election.
+      hasBegunCopy ||= isMember && copy.state !== 'serving';
+      const limitMs =
+        options.timeoutMs ?? (isMember || hasBegunCopy ? Number.POSITIVE_INFINITY : READY_MS);
       const waitedMs = systemClock.now() - startedAt;
       const isLate = waitedMs > limitMs;
       if (state !== 'not-ready' && (isLate || !(await this.#waitsForRoles(status, waitedMs))))

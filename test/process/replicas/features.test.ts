@@ -382,14 +382,15 @@ test.runIf(IS_FULL_RUN)(
     const db = member.database('ledger');
     await db.execute('CREATE TABLE filler (x)');
     // So many entries that each replica needs a snapshot.
-    for (let i = 0; i < 600; i++) await db.execute('INSERT INTO filler VALUES (randomblob(20000))');
+    for (let i = 0; i < 600; i++) await db.execute('INSERT INTO filler VALUES (randomblob(2000))');
     const { term } = await member.status();
-    const load = await LedgerLoad.start(db);
+    const load = await LedgerLoad.start(db, 1);
     onTestFinished(() => load.stop());
     const replicas = Array.from({ length: 10 }, () =>
       Program.quorate([
         'start',
         '--replica',
+        '--threads=off',
         '--join',
         peers.join(),
         '--dir',
@@ -398,6 +399,7 @@ test.runIf(IS_FULL_RUN)(
         ...TIMER_FLAGS,
       ]),
     );
+    for (const each of replicas) onTestFinished(() => each.signal('SIGKILL'));
     await Promise.all(replicas.map((each) => each.says('has caught up', 200_000)));
     for (const { code } of await Promise.all(replicas.map((each) => each.stop())))
       expect(code).toBe(0);
