@@ -1,5 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Database } from '../../src/client/index.ts';
+
+/** What the load needs of a database, whether that comes from the sources or from the build. */
+interface Database {
+  execute(sql: string, args?: number[]): Promise<unknown>;
+  query(sql: string): Promise<readonly Readonly<Record<string, unknown>>[]>;
+}
 
 /** Pause between two writes of one writer, which keeps the load cheap. */
 const PAUSE_MS = 10;

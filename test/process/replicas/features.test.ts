@@ -10,6 +10,7 @@ import {
   type Database,
   defineMigrations,
   type QuorateNode,
+  type ReplicaOptions,
   sqlMigration,
   startNode,
 } from '../../../dist/index.js';
@@ -121,14 +122,15 @@ beforeAll(async () => {
     }),
   ]);
   await lead(member, peers[0]);
-  replica = await startNode({
+  const options: ReplicaOptions = {
     ...COMMON,
     ...firewall.place,
     replica: true,
     join: [peers[0]],
     dir: root,
     http: { address: replicaHttp, tokens },
-  });
+  };
+  replica = await startNode(options);
   expectFeedsToFollow = await beginFeeds(replica, 'feeds');
 });
 
