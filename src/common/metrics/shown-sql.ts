@@ -10,8 +10,25 @@ const IN_LIST = /\b(in ?\()\?(?:, ?\?)+\)/gi;
 /** Names that are reserved for Quorate, also as they are escaped in a LIKE pattern. */
 const OWN_NAMES = /__quorate_|\\_\\_quorate\\_|\bquorate_changes\(/;
 
+const CACHED_MAX = 256;
+/** Sampling meets the same few statements a hundred times a second, and an ORM's have hundreds of tokens. */
+const cache = new Map<string, string>();
+
 /** Returns SQL for lists and logs: on one line, without comments, and with `?` for each value or list of values. */
 export function withoutValues(sql: string): string {
+  const beginning = sql.slice(0, SQL_LENGTH_MAX + 1);
+  let shown = cache.get(beginning);
+  if (shown === undefined) {
+    // A slice would keep the whole statement in memory.
+    const copy = structuredClone(beginning);
+    shown = replaceValues(copy);
+    if (cache.size >= CACHED_MAX) cache.clear();
+    cache.set(copy, shown);
+  }
+  return shown;
+}
+
+function replaceValues(sql: string): string {
   const parts: string[] = [];
   let endBefore = 0;
   for (const { kind, start, end, text } of piecesOf(sql.slice(0, SQL_LENGTH_MAX))) {
