@@ -106,34 +106,37 @@ export function readIdentifier(reader: ByteReader): string {
 
 export const IDENTIFIER: Field<string> = { write: writeIdentifier, read: readIdentifier };
 
-const CACHE_SLOTS = 256;
+const CACHE_SLOTS = 1024;
 /** Maximum length of a string in the cache of recently decoded strings. Longer ones are decoded each time. */
 const KNOWN_BYTES = 512;
 const knownBytes = new Array<Uint8Array | undefined>(CACHE_SLOTS).fill(undefined);
 const knownTexts = new Array<string>(CACHE_SLOTS).fill('');
 
 /**
- * Reads a string that clients send repeatedly, such as SQL or a name. The bytes are looked up in a cache (256 strings
+ * Reads a string that clients send repeatedly, such as SQL or a name. The bytes are looked up in a cache (1,024 strings
  * of up to 512 bytes), so a repeat yields the same string object, whose hash V8 has already computed.
  */
 export function readName(reader: ByteReader): string {
-  const bytes = readBytes(reader);
-  const { length } = bytes;
+  // The bytes are read in place: a result names each column several times, and a view for each costs more than the lookup.
+  const { bytes } = reader;
+  const length = reader.safe();
+  const at = reader.skip(pad8(length));
   if (length === 0) return '';
-  if (length > KNOWN_BYTES) return fromUtf8(bytes);
+  if (length > KNOWN_BYTES) return fromUtf8(bytes.subarray(at, at + length));
   // Choose the cache slot from the length and bytes across the whole text, as similar SQL differs in the middle.
   let hash = length;
   const step = (length >> 4) + 1;
-  for (let i = length - 1; i >= 0; i -= step) hash = (hash * 31 + bytes[i]) | 0;
+  for (let i = length - 1; i >= 0; i -= step) hash = (hash * 31 + bytes[at + i]) | 0;
   const slot = (hash ^ (hash >>> 8) ^ (hash >>> 16)) & (CACHE_SLOTS - 1);
   const known = knownBytes[slot];
   if (known?.length === length) {
     let same = 0;
-    while (same < length && known[same] === bytes[same]) same++;
+    while (same < length && known[same] === bytes[at + same]) same++;
     if (same === length) return knownTexts[slot];
   }
-  const text = fromUtf8(bytes);
-  knownBytes[slot] = bytes.slice();
+  const copy = bytes.slice(at, at + length);
+  const text = fromUtf8(copy);
+  knownBytes[slot] = copy;
   knownTexts[slot] = text;
   return text;
 }
