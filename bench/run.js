@@ -30,6 +30,10 @@ const BENCHMARKS = {
   idle: ['the wake-ups, writes and memory of an idle node', 'bench/idle.mjs'],
   many: ['10,000 databases on one node', 'bench/many-databases.mjs'],
   memory: ['a large database with little memory', 'bench/little-memory.mjs'],
+  replicas: [
+    'reads on a replica, its cost for the leader, and its start',
+    'build/bench/replicas.js',
+  ],
   tokens: ['clients with a token beside those with a certificate', 'bench/tokens.mjs'],
 };
 

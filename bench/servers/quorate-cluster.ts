@@ -141,14 +141,23 @@ export class QuorateCluster implements BenchCluster {
   }
 
   async restart(index: number): Promise<void> {
-    const options = this.#options[index] ?? '{}';
+    this.#nodes[index] = await this.#startNode(this.#options[index] ?? '{}');
+  }
+
+  #startNode(options: string): Promise<WorkerProcess> {
     const { module } = this.build;
-    this.#nodes[index] = await WorkerProcess.startWith(
+    return WorkerProcess.startWith(
       this.hosts.processOptions,
       '../servers/quorate-node.js',
       module,
       options,
     );
+  }
+
+  /** Starts a replica, and waits until it answers reads itself. The caller must kill it. */
+  async startReplica(options: Pick<NodeOptions, 'dir' | 'memoryBytes'>): Promise<WorkerProcess> {
+    const all = { ...options, replica: true, join: this.addresses, tls: this.#tls };
+    return await this.#startNode(JSON.stringify(all));
   }
 
   /** Restarts one node after another, with scheduled backups. */

@@ -51,6 +51,7 @@ async function main(module: string, text: string): Promise<void> {
     process.exit(1);
   });
   process.on('disconnect', () => process.exit(0));
+  if (options.replica) await node.ready({ local: true });
   let client: Database | undefined;
   const open = ({ consistency = 'linearizable', pipelined, remote }: Partial<Load>): Database => {
     const timeoutMs = 120_000;
