@@ -115,3 +115,24 @@ test.each([
     await expect(chosenFor()).rejects.toThrow(DamagedFiles);
   },
 );
+
+test.each([
+  ['has no log yet is restored by itself', 50, 50],
+  ['was made without a log is reached by the log of the previous one', undefined, 2],
+])('a backup that %s (SAVED)', async (_, logAfter, chosenIndex) => {
+  const root = directoryForTest('point');
+  const databases = [{ name: 'app', file: 'app.sqlite', bytes: 4, sha256: '0'.repeat(64) }];
+  const common = { cluster: 'one', period: 0, node: 'n1:1', databases };
+  const previous = { ...common, time: 2_000, index: 2, logAfter: 2 };
+  for (const manifest of [previous, { ...common, time: 50_000, index: 50, logAfter }]) {
+    const folder = join(root, backupName(manifest));
+    mkdirSync(folder);
+    writeFileSync(join(folder, 'app.sqlite'), 'text');
+    writeFileSync(join(folder, MANIFEST), manifestText(manifest));
+  }
+  const log = logFileName({ first: 3, last: 50, time: 50_000 });
+  writeFileSync(join(root, backupName(previous), log), 'noise');
+  const source = await openSource(root, undefined);
+  const { backup } = await findRestorePoint(source, undefined, root, undefined);
+  expect(backup.manifest.index).toBe(chosenIndex);
+});

@@ -120,7 +120,8 @@ export async function findRestorePoint(
   if (gap !== undefined) throw gap;
   const stop = await logPointAt(backup, at, isWanted);
   if (stop !== undefined) return { ...alone, stop, notes: notesWith(stop) };
-  const found = await earlier();
+  // The log of a backup includes what earlier folders add to it, so the previous backup would get no further.
+  const found = manifest.logAfter === undefined ? await earlier() : undefined;
   if (found !== undefined) return found;
   if (at === undefined && manifest.logAfter === undefined) return alone;
   const note = `${name} has no archived log, so writes after ${isoOf(manifest.time)} are not included`;
