@@ -46,7 +46,7 @@ export const logFormat = [
     name: 'commit-time-from-the-clock-alone',
     rule: 'M32',
     patches: [
-      [format, 'stampCommitTime(command, this.commitMs)', 'stampCommitTime(command, nowMs)'],
+      [format, 'stampCommitTime(command, this.#proposedMs)', 'stampCommitTime(command, nowMs)'],
     ],
     directed: [formatTest, times],
   },

@@ -72,6 +72,7 @@ const inTime = (...times: number[]): Write[] => times.map((time) => [time, time]
 const stuckAt = (commit: number, ...times: number[]): Write[] =>
   times.map((time) => [commit, time]);
 const PER_FILE = [1, 2, 100];
+const ENDS_EARLIER = expect.stringContaining('ends before the requested time');
 
 test('a restore has exactly the writes committed by its time, whenever they were archived (WHEN)', async () => {
   const times = fc.array(fc.integer({ min: 5, max: 60 }), { minLength: 1, maxLength: 12 });
@@ -84,7 +85,8 @@ test('a restore has exactly the writes committed by its time, whenever they were
         .toSorted((one, other) => one - other)
         .map((time): Write => (time < outage ? [time, time + ahead] : [time, 900, 0]));
       const stopAt = archive(writes, n, { all: { commitMs: 1_000 } });
-      expect(await stopAt(at)).toEqual([all.filter((time) => time <= at).length]);
+      const notes = writes.every(([, archived]) => archived < at) ? [ENDS_EARLIER] : [];
+      expect(await stopAt(at)).toEqual([all.filter((time) => time <= at).length, ...notes]);
     }),
   );
 });
@@ -96,7 +98,7 @@ test.each(PER_FILE)('a time that a clock has shown twice means the first (%i)', 
   );
   expect(await stopAt(105)).toEqual([1, expect.stringMatching(/set back.*--at-index 5$/)]);
   await expect(stopAt(125)).rejects.toThrow(/set back.*--at-index 3.*--at-index 6$/);
-  expect(await stopAt(135)).toEqual([7]);
+  expect(await stopAt(135)).toEqual([7, ENDS_EARLIER]);
   expect(await stopAt({ index: 5 })).toEqual([5]);
 });
 
@@ -113,7 +115,7 @@ test.each(PER_FILE)('times after a boot with a slow clock are refused (%i)', asy
   // The last write before the power cut is archived after it, by the slow clock.
   const stopAt = archive([...inTime(700), ...stuckAt(710, 115, 120, 130), ...inTime(750)], n);
   await expect(stopAt(725)).rejects.toThrow(/set back.*--at-index 2.*--at-index 4$/);
-  expect(await stopAt(755)).toEqual([5]);
+  expect(await stopAt(755)).toEqual([5, ENDS_EARLIER]);
 });
 
 test.each([720_000, undefined])(
@@ -188,7 +190,7 @@ test('the time of a late file is refused if a fast clock was corrected during th
 test.each(PER_FILE)('a leader whose clock is behind adds no later writes (%i)', async (n) => {
   const stopAt = archive([...inTime(10, 20), ...stuckAt(20, 30, 40, 50, 60)], n);
   await expect(stopAt(45)).rejects.toThrow('--at-index 4,');
-  expect(await stopAt(70)).toEqual([6]);
+  expect(await stopAt(70)).toEqual([6, ENDS_EARLIER]);
 });
 
 test.each(PER_FILE)('only writes of format 1 go by the time of archiving (%i)', async (n) => {
@@ -215,4 +217,13 @@ test('a backup that already has later writes is not used', async () => {
   const stopAt = archive(stuckAt(3, 0.5, 0.75), 2, { index: 2 });
   await expect(stopAt(2)).rejects.toThrow('--at-index 0');
   await expect(stopAt({ index: 1 })).rejects.toThrow('no backup from before log index 1');
+});
+
+test('a backup that was finished while its maker was cut off does not pass for a wrong clock', async () => {
+  const others = [{ time: 69_000, index: 1, commitMs: 64_000 }];
+  const cutOffSince = (since: number) =>
+    archive([...inTime(64), [65, 128, since], ...inTime(130)], 1, { others });
+  expect(await cutOffSince(65)(100)).toEqual([2]);
+  // The leader's clock may be slow if the archiving member has had no such write until later, or cannot tell.
+  for (const since of [120, 0]) await expect(cutOffSince(since)(100)).rejects.toThrow('set back');
 });

@@ -90,7 +90,7 @@ export async function cutByCommitTime(
   if (last?.commitMs !== undefined && included.last > named) {
     const { commitMs, run } = last;
     // A run from after `at` does not show that the write is from before it. The time of the backup is a lower bound.
-    const isUnwitnessed = run.time > at && commitMs < manifest.time;
+    const isUnwitnessed = run.time > at && commitMs < manifest.time && !wasDelayed(last, manifest);
     const time = isUnwitnessed ? commitMs : Math.max(commitMs, run.time);
     await checkNotSetBack(backup, { last: included.last, time }, at);
   }
@@ -110,6 +110,15 @@ function hasStoodStill(write: Write, first: Write, manifest: Manifest): boolean 
   // The write that the time belongs to may be from before the backup.
   const isAsBackup = index > manifest.index && commitMs === manifest.commitMs;
   return isAsBackup && Math.abs(manifest.time - commitMs) > CLOCK_SKEW_MS;
+}
+
+/**
+ * Whether a write is newer than those in the backup, and from a known span in which the archiving member was cut off.
+ * A backup that was finished during that span lacks the write, although it has a later date.
+ */
+function wasDelayed({ commitMs = 0, run: { since = 0 } }: Write, manifest: Manifest): boolean {
+  const isNewer = manifest.commitMs !== undefined && commitMs > manifest.commitMs;
+  return isNewer && since > 0 && commitMs >= since - CLOCK_SKEW_MS;
 }
 
 /**

@@ -62,6 +62,18 @@ test('a delta follows the previous entry, even if that is not committed yet (M33
   expect(cluster.node(2n).status().counters.snapshotsInstalled).toBe(0);
 });
 
+test('the commit time for a backup is not that of a write that is only proposed (WHEN)', async () => {
+  await cluster.form();
+  const committedMs = commitTimeOf(await cluster.written());
+  cluster.isolate(1n);
+  await cluster.run(10);
+  void cluster.submit(1n, 'insert into t values (1)');
+  await cluster.run(10);
+  const leader = cluster.node(1n);
+  expect(leader.status().lastIndex).toBe(leader.status().commit + 1);
+  expect((await cluster.until(leader.logEvidence(0))).commitMs).toBe(committedMs);
+});
+
 test('one member with format 1 keeps the cluster on it, even while it is down (M32)', async () => {
   cluster.process(3n).raftLogFormat = 1;
   await cluster.form();

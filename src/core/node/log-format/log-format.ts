@@ -35,8 +35,10 @@ interface FormatNode extends NodeContext {
 export class LogFormat {
   readonly #node: FormatNode;
   #isFromDqlite: boolean;
-  /** The newest commit time that this node knows of. Only this class changes it. */
+  /** The newest time of a committed entry that this node knows of. Only this class changes it. */
   commitMs: number;
+  /** The time that this node has last given to an entry, which may be committed much later or never. */
+  #proposedMs = 0;
   /** Whether all members allow format 2. Reliable only on a leader. Only this class changes it. */
   writesFormat2 = false;
   /** The wall clock and the monotonic clock when this node last gave an entry its time. */
@@ -98,13 +100,13 @@ export class LogFormat {
     const nowMs = Math.floor(clock.wallMs());
     const now = clock.now();
     // The clock was set back. A restore to any time that it has shown since the last write must not include this one.
-    if (nowMs < this.#lastWallMs)
-      this.sawTime(this.#lastWallMs + Math.ceil(now - this.#lastStampedAt));
+    const shownMs =
+      nowMs < this.#lastWallMs ? this.#lastWallMs + Math.ceil(now - this.#lastStampedAt) : nowMs;
     this.#lastWallMs = nowMs;
     this.#lastStampedAt = now;
-    if (nowMs < this.commitMs - CLOCK_BEHIND_MS) this.#node.notice.log(CLOCK_BEHIND);
-    this.sawTime(nowMs);
-    stampCommitTime(command, this.commitMs);
+    this.#proposedMs = Math.min(Math.max(shownMs, this.#proposedMs, this.commitMs), COMMIT_MS_MAX);
+    if (nowMs < this.#proposedMs - CLOCK_BEHIND_MS) this.#node.notice.log(CLOCK_BEHIND);
+    stampCommitTime(command, this.#proposedMs);
     return true;
   }
 
@@ -132,6 +134,7 @@ export class LogFormat {
   /** Call this when the log has gone back to format 1, and so has no commit time any more. */
   forgetTime(): Promise<void> {
     this.commitMs = 0;
+    this.#proposedMs = 0;
     return this.store();
   }
 
