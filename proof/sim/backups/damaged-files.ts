@@ -34,6 +34,7 @@ export async function damageFile(
   const reported = new Set<string>();
   if (file !== undefined && cluster.isSettled) {
     const writes = promises.writes.at(-1)?.id ?? 0;
+    const archivedEnd = Math.max(0, ...logFiles(cluster).map(lastEntry));
     bucket.damage(`${folder}/${file}`, damage);
     promises.vandalized([folder]);
     promises.damaged.set(folder, file);
@@ -49,10 +50,20 @@ export async function damageFile(
     await cluster.until(() => isRepaired() || isUnreported(), REPAIR_MS);
     const what = `after "${damage}" of ${file}, the members said: ${[...reported].join('; ') || 'nothing'}`;
     if (!isRepaired()) throw new Violation('INTACT', `the backup stays damaged: ${what}`);
-    if (what.includes('too slow')) throw new Violation('INTACT', `a wrong cause: ${what}`);
+    if ([...reported].some((problem) => blamesSpeedWrongly(problem, archivedEnd)))
+      throw new Violation('INTACT', `a wrong cause: ${what}`);
   }
   cluster.isWriting = true;
   return [...reported];
+}
+
+/**
+ * Whether a problem calls the destination slow for what the damage has done. Simulated nodes compact their logs within
+ * seconds, so the archiver can really be too slow for an entry, but not for one up to `archivedEnd`, which it had stored.
+ */
+function blamesSpeedWrongly(problem: string, archivedEnd: number): boolean {
+  const [, compacted = '0'] = /log entry (\d+) was compacted away/.exec(problem) ?? [];
+  return problem.includes('too slow') && Number(compacted) <= archivedEnd;
 }
 
 /** Makes sure that the file is not one that the archiver is about to replace anyway. */
@@ -90,4 +101,8 @@ function logFiles(cluster: BackupCluster): readonly string[] {
 
 function firstEntry(logFile: string): number {
   return Number(logFile.split('-')[1]);
+}
+
+function lastEntry(logFile: string): number {
+  return Number(logFile.split('-')[2]);
 }
