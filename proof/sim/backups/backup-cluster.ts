@@ -1,4 +1,4 @@
-import { MANIFEST } from '../../../src/backups/index.ts';
+import { MANIFEST, parseManifest } from '../../../src/backups/index.ts';
 import type { Client } from '../../../src/client/index.ts';
 import {
   fillRandom,
@@ -258,6 +258,22 @@ export class BackupCluster {
     return folders;
   }
 
+  /** A backup whose database somebody has deleted or truncated does not count, and stays until `keep` later ones exist. */
+  #isKeptAsDamaged(name: string): boolean {
+    const { objects } = this.bucket;
+    const damaged = this.promises.damaged.get(name);
+    if (!damaged?.endsWith('.sqlite')) return false;
+    const text = Buffer.from(must(objects.get(`${name}/${MANIFEST}`))).toString();
+    const { cluster, index, databases } = parseManifest(text, name);
+    const { bytes } = must(databases.find(({ file }) => file === damaged));
+    if (objects.get(`${name}/${damaged}`)?.length === bytes) return false;
+    const later = [...this.folders].filter(([other, files]) => {
+      const backup = must(parseBackupName(other));
+      return files.includes(MANIFEST) && backup.cluster === cluster && backup.index > index;
+    });
+    return later.length < must(this.#plan.schedule.keep);
+  }
+
   /**
    * TIDY: within `limitMs`, no more backups are left than are to be kept. With `isStrict`, nothing else is left either,
    * which takes a new backup after the last fault.
@@ -269,7 +285,8 @@ export class BackupCluster {
       // Abandoned lines keep their backups until scheduled ones have replaced them.
       const shares = isStrict ? 1 : Math.min(2, this.lines.size);
       const allowed = shares * must(this.#plan.schedule.keep);
-      if (whole.length > allowed) return `${whole.length} backups`;
+      const counted = whole.filter(([name]) => !this.#isKeptAsDamaged(name));
+      if (counted.length > allowed) return `${counted.length} backups`;
       // Without its manifest, nothing shows that the copy of a deleted database is ours to remove.
       const isUnlisted = ([name, files]: (typeof folders)[number]): boolean =>
         this.promises.damaged.get(name) === MANIFEST &&

@@ -268,4 +268,42 @@ export const backups = [
     patches: [['backups/restore/log-point.ts', 'at > latestDate(backup)', 'at < 0']],
     directed: [SIMULATED, 'commit times begin under a slow clock'],
   },
+  {
+    name: 'backups-need-the-previous-log',
+    rule: 'SAVED',
+    patches: [
+      [
+        'backups/restore/restore-point.ts',
+        'manifest.logAfter === undefined ? await earlier() : undefined',
+        'await earlier()',
+      ],
+    ],
+    directed: ['backups/restore/restore-point.test.ts', 'is restored by itself'],
+  },
+  {
+    name: 'backups-record-the-time-of-a-proposed-write',
+    rule: 'WHEN',
+    patches: [
+      [
+        'core/node/log-format/log-format.ts',
+        'stampCommitTime(command, this.#proposedMs);',
+        'stampCommitTime(command, this.#proposedMs); this.sawCommand(command);',
+      ],
+    ],
+    directed: ['core/node/log-format/log-format.test.ts', 'only proposed'],
+  },
+  {
+    name: 'backups-remove-a-damaged-one-at-once',
+    rule: 'KEPT',
+    patches: [[RETENTION, '[...kept, ...damaged]', '[...kept, ...damaged.slice(0, 0)]']],
+    directed: ['backups/schedule/retention.test.ts', 'stays for its usual time'],
+  },
+  {
+    name: 'backups-blame-a-clock-for-a-partition',
+    rule: 'WHEN',
+    patches: [
+      ['backups/restore/commit-time-cut.ts', 'isNewer && since > 0', 'isNewer && since < 0'],
+    ],
+    directed: ['backups/restore/commit-time-cut.test.ts', 'its maker was cut off'],
+  },
 ];

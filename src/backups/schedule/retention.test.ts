@@ -67,6 +67,16 @@ test('KEPT: nothing is removed for a backup that the destination does not list w
   expect(destination.indexes).toEqual([1, 3]);
 });
 
+test('TIDY: a backup that lacks one of its databases stays for its usual time, and displaces no intact one', async () => {
+  const destination = new Destination();
+  const [app] = destination.add(1).databases;
+  destination.add(2, { databases: [app, { ...app, name: 'lost', file: 'lost.sqlite' }] });
+  await removeOld(destination, destination.add(3), 2);
+  expect(destination.indexes).toEqual([1, 2, 3]);
+  await removeOld(destination, destination.add(4), 2);
+  expect(destination.indexes).toEqual([3, 4]);
+});
+
 test('KEPT: a backup stays while its log reaches further than that of the newest', async () => {
   const destination = new Destination();
   const [old, newest] = [destination.add(1), destination.add(10)];
