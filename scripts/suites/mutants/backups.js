@@ -306,4 +306,16 @@ export const backups = [
     ],
     directed: ['backups/restore/commit-time-cut.test.ts', 'its maker was cut off'],
   },
+  {
+    name: 'backups-take-a-truncated-file-for-encrypted',
+    rule: 'INTACT',
+    patches: [
+      [
+        RETENTION,
+        '({ manifest }) => manifest !== undefined && isEncryptedBackup(manifest)',
+        "({ files }) => (files.get('a.sqlite') ?? 0) % 4096 > 0",
+      ],
+    ],
+    directed: [SIMULATED, 'a truncated database does not pass'],
+  },
 ];

@@ -11,7 +11,7 @@ import { checkFiles } from '../files/check-files.ts';
 import { openDatabaseFile } from '../files/database-file.ts';
 import type { RestoreOptions, RestoreResult, S3Options } from '../options.ts';
 import { type LostFiles, openSource, type RestoreTarget } from '../storage/catalogue.ts';
-import { decryptedPath, isEncryptedBackup, openBackupFile } from '../storage/encrypted-files.ts';
+import { decryptedPath, openBackupFile } from '../storage/encrypted-files.ts';
 import { MANIFEST } from '../storage/manifest.ts';
 import { temporaryFailure } from '../storage/temporary-directory.ts';
 import type { ChosenSource } from './choose-cluster.ts';
@@ -165,7 +165,7 @@ async function buildDatabases(
         const built = await databasesAt(point, files, isWanted);
         const databases = matching(built, only, except, backup.folder.name);
         const damaged = await damagedAmong(point, databases);
-        return { point, databases, damaged, isEncrypted: isEncryptedBackup(backup.folder) };
+        return { point, databases, damaged, isEncrypted: backup.isEncrypted === true };
       }
       point = await point.fallBack(wrong);
     }

@@ -7,6 +7,7 @@ import {
   missingFiles,
   type RestoreTarget,
 } from '../storage/catalogue.ts';
+import { isEncryptedBackup } from '../storage/encrypted-files.ts';
 import { hostReader } from '../storage/log-entries.ts';
 import { readManifest } from '../storage/storage.ts';
 import { type ChosenSource, chooseCluster } from './choose-cluster.ts';
@@ -67,7 +68,8 @@ export async function findRestorePoint(
     const folder = must(folders.find((each) => each.name === wanted));
     const own = foldersOfCluster(folders, manifest.cluster);
     const log = await provenLogOf(hostReader(storage), own, manifest, signal);
-    return { storage, folder, manifest, temporary, signal, isAbandoned, ...log };
+    const isEncrypted = isEncryptedBackup(whole);
+    return { storage, folder, manifest, temporary, signal, isEncrypted, isAbandoned, ...log };
   };
   const chosen =
     typeof at === 'number'

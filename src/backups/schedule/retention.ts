@@ -45,7 +45,7 @@ interface OwnFolder extends BackupFolder, BackupName {
 
 export interface Retained {
   /** The backups that are kept besides the newest. */
-  readonly kept: readonly BackupFolder[];
+  readonly kept: readonly OwnFolder[];
   /** False if a backup was spared, because its log still reaches further than that of the newest one. */
   readonly isDone: boolean;
 }
@@ -80,7 +80,9 @@ export class Retention {
       const { kept = [], isDone = true } = newest
         ? await removeOld(storage, newest, schedule.keep ?? DEFAULT_KEEP, signal, liveParents)
         : {};
-      const isMixed = storage.encryptionKey === undefined && kept.some(isEncryptedBackup);
+      const isMixed =
+        storage.encryptionKey === undefined &&
+        kept.some(({ manifest }) => manifest !== undefined && isEncryptedBackup(manifest));
       outcome = { isDone, problem: isMixed ? UNENCRYPTED : '' };
     } catch (error) {
       if (!signal.aborted) outcome.problem = `old backups cannot be removed: ${messageOf(error)}`;

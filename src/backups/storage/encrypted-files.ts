@@ -19,15 +19,16 @@ import {
   StoredFile,
   sizeOfContent,
 } from '../../common/platform/index.ts';
-import type { BackupFolder } from './storage.ts';
+import type { Manifest } from './manifest.ts';
 
 const PIECE_BYTES = 1024 * 1024;
 
-/** Whether a backup is encrypted, judging by file sizes: only an encrypted database is not a whole number of pages. */
-export function isEncryptedBackup({ files }: BackupFolder): boolean {
-  return [...files].some(
-    ([file, bytes]) => file.endsWith('.sqlite') && bytes % PAGE_SIZE_BYTES > 0,
-  );
+/**
+ * Whether a backup is encrypted. Early releases record no key, but only an encrypted database is not a whole number of
+ * pages. The recorded sizes decide, since a file may have been truncated.
+ */
+export function isEncryptedBackup({ databases }: Manifest): boolean {
+  return databases.some(({ bytes }) => bytes % PAGE_SIZE_BYTES > 0);
 }
 
 /** Returns the ids of the keys in a key file, beginning with the one that encrypts; none without a key file. */
