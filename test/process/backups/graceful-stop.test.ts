@@ -4,6 +4,7 @@ import process from 'node:process';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { NodeOptions, QuorateNode } from '../../../dist/index.js';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
+import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { votersAmong } from '../../support/processes/members.ts';
 import { eventually, freePort } from '../../support/processes/processes.ts';
 import { Program, startInProcess, stopAll } from '../../support/processes/program.ts';
@@ -66,7 +67,7 @@ async function restoredRows(): Promise<unknown> {
 test('a backlog is uploaded although the destination fails at first', async () => {
   const node = await backedUp(await (await newHost()).start({ threads: true }));
   s3.fault = () => UNAVAILABLE;
-  for (let i = 0; i < 20; i++) await write(node, 150_000);
+  for (let i = 0; i < 20; i++) await write(node, IS_FULL_RUN ? 600_000 : 150_000);
   // The final upload begins by looking for the manifest.
   let attempts = 0;
   s3.fault = ({ query }) => {
