@@ -36,6 +36,22 @@ beforeEach(() => {
 });
 afterAll(() => stack.close());
 
+test.for([0, 1])(
+  'a transaction outlasts a demotion of its node after %i queries',
+  async (queries) => {
+    const n = await stack.run(raise());
+    const run = async (tx: Transaction): Promise<unknown> => {
+      if (queries > 0) await read(tx);
+      stack.setDetached(true);
+      await stack.sleep(500);
+      return await read(tx).finally(() => stack.setDetached(false));
+    };
+    expect(
+      await stack.run(stack.clients[1].database('app').transaction(run, { mode: 'read' })),
+    ).toBe(n);
+  },
+);
+
 describe.for([0, 1])('in application %i', (at) => {
   const db = stack.clients[at].database('app');
   const inTransaction = (run: (tx: Transaction) => Promise<void>): Promise<void> =>

@@ -176,6 +176,12 @@ export class Stack {
     return this.#nodes[0].report();
   }
 
+  /** Makes the second node refuse new reads, as after a demotion, or accept them again. */
+  setDetached(isDetached: boolean): void {
+    this.#nodes[1].listedAsSpare(isDetached ? Number.MAX_SAFE_INTEGER : 0);
+    if (!isDetached) this.#nodes[1].listedAsSpare(undefined);
+  }
+
   /** Returns the statistics of statements of both nodes and both applications. */
   async statements(): Promise<readonly SlowStatement[]> {
     const reports = await Promise.all(this.#nodes.map((node) => node.report()));

@@ -77,13 +77,12 @@ export class SnapshotStream implements LinkStream, Expiring {
   }
 
   async #beginAtNode(): Promise<void> {
-    const { begin, index, snapshot, tenant } = this.#begun;
-    const pinned = snapshot.leave();
+    const { begin, snapshot, tenant } = this.#begun;
     const request: RunRequest = {
       ...begin,
       consistency: begin.consistency === 'local' ? 'local' : 'session',
-      minimumIndex: logIndex(pinned ?? index),
-      continuesSnapshot: pinned !== undefined,
+      minimumIndex: logIndex(snapshot.leave() ?? 0),
+      continuesSnapshot: true,
     };
     // The move serves all later requests, so it must not end with the call that has caused it.
     const call = new Call(this.#deadlines, Number.POSITIVE_INFINITY, undefined);

@@ -77,7 +77,7 @@ export interface NodeRequest {
   readonly inTransaction: boolean;
   /**
    * For the BEGIN of a read-only session: the transaction reads the version whose log index is exactly `minimumIndex`,
-   * which the application in the node's process has pinned (M36).
+   * which the application in the node's process has pinned (M36). With 0, it has only met its consistency level so far.
    */
   readonly continuesSnapshot?: boolean | undefined;
   /** Set on a BEGIN IMMEDIATE that stands for a concurrent transaction. It is only shown and counted. */
