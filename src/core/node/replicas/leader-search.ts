@@ -24,6 +24,10 @@ export class LeaderSearch {
     this.#found = found;
   }
 
+  isAsking(address: string): boolean {
+    return this.#asking.has(address);
+  }
+
   askAll(): void {
     const known = [...this.#servers, ...votersOf(this.#node.members), ...this.#listed.voters];
     for (const address of known) this.ask(address);

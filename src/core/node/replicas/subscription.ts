@@ -22,6 +22,8 @@ const SILENT_HEARTBEATS = 2;
 const SEARCH_PAUSE_MS_MAX = 1_000;
 /** For so long, silence is taken for an election or for a connection that is being opened. */
 const PATIENCE_MS = 5_000;
+/** With a long election timeout, an election or the three questions to a leader may take longer than that. */
+const PATIENCE_TIMEOUTS = 3;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 const RESTART = 'Restart this replica, so that it copies the data again';
@@ -81,7 +83,8 @@ export class Subscription {
 
   /** The leader, also if it sends no log. */
   get leader(): LeaderHint | undefined {
-    if (this.#silentMs() > PATIENCE_MS + this.#heartbeatMs) return undefined;
+    const limitMs = Math.max(PATIENCE_MS, PATIENCE_TIMEOUTS * this.#node.timers.electionTimeoutMs);
+    if (this.#silentMs() > limitMs + this.#heartbeatMs) return undefined;
     return this.#contact?.leader ?? this.#node.leader;
   }
 
@@ -136,8 +139,11 @@ export class Subscription {
     const { options, raft } = this.#node;
     const now = options.clock.now();
     const unfedMs = now - Math.max(raft.leaderHeardAt, this.#startedAt);
-    if (now - this.#searchedAt < Math.min(unfedMs / 4, SEARCH_PAUSE_MS_MAX)) return;
     const contact = this.#contact;
+    // A leader that is slow to answer must get fewer questions, and not more.
+    if (contact !== undefined && this.#search.isAsking(contact.leader.address)) return;
+    const pausedMs = now - Math.max(this.#searchedAt, contact?.at ?? NEVER);
+    if (pausedMs < Math.min(unfedMs / 4, SEARCH_PAUSE_MS_MAX)) return;
     if (contact !== undefined && contact.at >= this.#searchedAt)
       this.#search.ask(contact.leader.address);
     else this.#search.askAll();
