@@ -390,7 +390,7 @@ export class ExtensionSession {
       case 'status': {
         const status = services.status();
         // A replica that gets no log finds its leaders by asking, which causes no event.
-        this.#sendLeader(status);
+        if (status.replica !== undefined) this.#sendLeader(status);
         this.#send({
           type: 'status',
           request: id,
