@@ -105,8 +105,9 @@ async function expectedOf(tool, file, migration) {
 /** Whether RESTRICT stops a REPLACE after a file's rebuild. Version 0.4.0 applied that without a loss, so it must keep its result. */
 function isRestrictedReplace(tool, { generated }, edit, { error }) {
   const isRebuildFile = tool.filesOf && String(generated).includes('PRAGMA foreign_keys=OFF');
-  // SQLite carries out RESTRICT as a trigger.
-  return isRebuildFile && edit?.kind === 'replace' && error?.code === 'SQLITE_CONSTRAINT_TRIGGER';
+  // SQLite carries out RESTRICT as a trigger, and Drizzle wraps its error.
+  const { code } = error?.cause ?? error ?? {};
+  return isRebuildFile && edit?.kind === 'replace' && code === 'SQLITE_CONSTRAINT_TRIGGER';
 }
 
 /** Returns the migration with the remedy that an error offers; undefined if it offers none that is left to try. */
@@ -139,6 +140,12 @@ async function harmsSearch(tool, file, migration) {
   const search = (path) => withPlain(path, true, (db) => db.prepare(SEARCH).all());
   const migrated = await expectedOf(tool, file, { ...migration, appended: [] });
   return !isDeepStrictEqual(await search(file), await search(migrated.file));
+}
+
+/** Leaves out the search results whose rows are gone on SQLite too, as after a cascade. */
+async function remainingIn(file, found) {
+  const ids = await withPlain(file, true, (db) => db.prepare('select id from doc').pluck().all());
+  return found.filter((row) => ids.includes(JSON.parse(row).id));
 }
 
 function differenceOf(expected, actual) {
@@ -184,7 +191,8 @@ async function* runHistory(tool, name, db, steps) {
     }
     const fault = expected.error
       ? `it is applied, but fails on SQLite: ${expected.error.message}`
-      : (differenceOf(expected.contents, await contents()) ?? differenceOf(found, await search()));
+      : (differenceOf(expected.contents, await contents()) ??
+        differenceOf(await remainingIn(expected.file, found), await search()));
     if (fault) return yield { ...report, fault, migration };
     yield { ...report, basis: expected.basis, reindexes: migration.reindexes };
     applied.push(migration);
