@@ -21,6 +21,13 @@ export function threadOptions(): Pick<WorkerOptions, 'execArgv' | 'env'> {
   return { execArgv: inherited.map((option) => option.replace(' ', '=')), env };
 }
 
+/**
+ * Deno searches all properties of a received message for ports, including each byte of an array, which costs far more than
+ * the write that those bytes belong to. It does not look into a Set, so there a batch travels in one.
+ */
+const HIDES_BATCHES = 'deno' in process.versions;
+type Batch<T> = readonly T[] | Set<readonly T[]>;
+
 /** Compact encodings of frequent messages, as arrays of values. Other messages are cloned as they are. */
 export interface Packing<Out, In> {
   /** Returns the compact form of a message; undefined = the message is cloned as it is. */
@@ -63,7 +70,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
     const isFirst = this.#handler === undefined;
     this.#handler = handler;
     if (!isFirst) return;
-    this.#port.on('message', (batch: readonly In[]) => {
+    this.#port.on('message', (batch: Batch<In>) => {
       this.#receive(batch);
       this.#deliver();
     });
@@ -73,7 +80,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
     // Send queued messages now: the caller may be in a long synchronous call, during which no microtask runs.
     this.#flush();
     for (;;) {
-      const received: { message: readonly In[] } | undefined = receiveMessageOnPort(this.#port);
+      const received: { message: Batch<In> } | undefined = receiveMessageOnPort(this.#port);
       if (received === undefined) break;
       this.#receive(received.message);
     }
@@ -95,7 +102,8 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
   };
 
   #sendOutbox(): void {
-    const batch = this.#packing.pack ? toDifferences(this.#outbox) : this.#outbox;
+    const messages = this.#packing.pack ? toDifferences(this.#outbox) : this.#outbox;
+    const batch = HIDES_BATCHES ? new Set([messages]) : messages;
     const transfer = this.#transfer;
     this.#outbox = [];
     if (transfer.length === 0) this.#port.postMessage(batch);
@@ -106,7 +114,8 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
     }
   }
 
-  #receive(batch: readonly In[]): void {
+  #receive(received: Batch<In>): void {
+    const batch = 'size' in received ? [...received][0] : received;
     const { unpack, used } = this.#packing;
     used?.();
     for (const message of unpack ? fromDifferences(batch) : batch) {
