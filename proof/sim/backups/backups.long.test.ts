@@ -167,6 +167,7 @@ test.each([
   ['the log goes on in an earlier folder, with dates from a slow clock (SAVED)', 9_700_960],
   ['all dates are from a slow clock, and the restore says so (WHEN)', 5_100_008],
   ['commit times begin under a slow clock, and the restore says so (WHEN)', 9_701_051],
+  ['such a clock is corrected later, and the restore says so (WHEN)', 9_701_772],
   ['a truncated database does not pass for an encrypted one (INTACT)', 9_701_443],
 ])(
   'a recorded seed: %s',

@@ -269,6 +269,12 @@ export const backups = [
     directed: [SIMULATED, 'commit times begin under a slow clock'],
   },
   {
+    name: 'backups-pause-before-the-time-without-a-note',
+    rule: 'WHEN',
+    patches: [['backups/restore/log-point.ts', 'at - stop.time > LONG', '0 > LONG']],
+    directed: [SIMULATED, 'such a clock is corrected later'],
+  },
+  {
     name: 'backups-need-the-previous-log',
     rule: 'SAVED',
     patches: [

@@ -16,6 +16,9 @@ import {
   undatedLogPoint,
 } from './undated-log-point.ts';
 
+/** A restored state that is this much older than the requested time gets a note. */
+const LONG_PAUSE_MS = 300_000;
+
 /** Where a restore stops, and what the user should know about that choice. */
 export interface LogStop extends LogPoint {
   readonly notes?: readonly string[];
@@ -47,12 +50,18 @@ export async function logPointAt(
   if (hasUndated) notes.push(UNDATED_NOTE);
   else if (!isExact && manifest.commitMs === undefined) notes.push(UNDATED_BACKUP_NOTE);
   else if (at > latestDate(backup)) notes.push(endsEarlierNote(backup));
+  else if (note === undefined && at - stop.time > LONG_PAUSE_MS) notes.push(pauseNote(stop));
   return { ...stop, notes };
 }
 
 /** An archive in which all dates are from a slow clock looks just like one that ends before the requested time. */
 function endsEarlierNote(backup: LoggedBackup): string {
   return `the archived log ends before the requested time, at ${isoOf(latestDate(backup))} by the cluster's clock. ${MAY_BE_LATER}`;
+}
+
+/** And the correction of such a clock looks just like a time without writes. */
+function pauseNote({ time }: LogPoint): string {
+  return `nothing was written between ${isoOf(time)} and the requested time, by the cluster's clock. ${MAY_BE_LATER}`;
 }
 
 async function pointOfEntry(backup: LoggedBackup, index: number): Promise<LogPoint> {
