@@ -177,6 +177,11 @@ test.each([
   LIMIT_MS,
 );
 
+// The node records a file only after its upload, and this start compacts the entries that could prove the line instead.
+test.fails('a lone node keeps its line after a kill between an upload and its record (LINE)', async () => {
+  await runBackupSeed(options, 9_702_009);
+});
+
 test('a seed with backups gives the same run each time', async () => {
   expect(await runBackupSeed(options, 2)).toEqual(await runBackupSeed(options, 2));
 });
