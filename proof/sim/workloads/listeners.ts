@@ -37,7 +37,8 @@ export class Listeners implements Workload {
     const { random } = actor;
     const step = this.#steps++;
     const number = Math.floor(step / STEPS_PER_DATABASE) + randomBelow(random, DATABASES_AT_ONCE);
-    const name = `listened-${number % DATABASES_MAX}`;
+    // One digit or letter, since no name may be a prefix of another beside a C node.
+    const name = `listened-${(number % DATABASES_MAX).toString(36)}`;
     const database = databaseHandleOf(actor.database).observer(name);
     const listeners = this.#listeners.filter((each) => each.database.name === name);
     const change =
