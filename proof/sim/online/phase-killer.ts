@@ -174,6 +174,12 @@ export class PhaseKiller {
 
   #strike(): void {
     const world = this.#world;
+    // Replicas come and go by faults of their own, so a dry run on one of them loses its leader instead.
+    for (const replica of world.replicas.fleet.processes) {
+      replica.onDryRun ??= () => {
+        this.#dryRunAt = world.fleet.leader;
+      };
+    }
     const leaders = world.fleet.processes.filter(({ node }) => node?.isLeader() === true);
     const phase = this.#phase(leaders);
     const victims = phase === 'dry run' ? [this.#dryRunAt ?? []].flat() : leaders;
