@@ -49,6 +49,12 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     expect(stdout).toMatch(new RegExp(`^tour on .*, ${name} .*: ok$`, 'm'));
   });
 
+  test.each(RUNTIMES)('a thread in %s reads the temporary file of another', async (_name, run) => {
+    const program = fileURLToPath(new URL('shared-temporary-file.mjs', import.meta.url));
+    const { code, stdout, stderr } = await new Program([...run, program, root]).finish();
+    expect({ code, stdout }, stderr).toEqual({ code: 0, stdout: '2,3\n' });
+  });
+
   test.each(RUNTIMES)('a replica is refused in %s', async (_name, run) => {
     const flags = ['--replica', '--join', `127.0.0.1:${await freePort()}`];
     expect(await new Program([...run, PROGRAM, 'start', ...flags]).finish()).toMatchObject({

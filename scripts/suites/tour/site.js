@@ -105,7 +105,10 @@ export class Site {
   /** Runs a node in this process while `use` works with its database `app`, which has the table `note`. */
   async withNode(name, options, use) {
     const warnings = [];
-    const log = ({ level, message }) => level === 'warn' && warnings.push(message);
+    const log = ({ level, message, fields }) => {
+      if (level === 'warn') warnings.push(message);
+      if (level === 'error') console.error(message, fields);
+    };
     const node = await startNode({ dir: this.path(name), log, ...options });
     try {
       await node.ready({ timeoutMs: LIMIT_MS });

@@ -1,4 +1,6 @@
 import process from 'node:process';
 
+export const isDeno = 'deno' in process.versions;
+
 /** Whether this is Node.js, not Bun or Deno. Undocumented internals, such as a socket's handle, work only on Node. */
-export const isNode = !('bun' in process.versions || 'deno' in process.versions);
+export const isNode = !('bun' in process.versions || isDeno);

@@ -1,9 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { PAGE_SIZE_BYTES, type SharedFile, type TemporaryFile } from '../../base/index.ts';
+import { codeOf, PAGE_SIZE_BYTES, type SharedFile, type TemporaryFile } from '../../base/index.ts';
 import { BLOCK_BYTES, FileCipher } from '../encryption/file-cipher.ts';
 import { diskError } from '../files/file-call.ts';
+import { isDeno } from '../runtime.ts';
 import type { DirectoryOptions } from './stored-file.ts';
 
 /**
@@ -60,11 +61,29 @@ export function readShared(
   offset: number,
   target: Uint8Array,
 ): void {
-  fs.readSync(descriptor, target, 0, target.length, offset);
+  try {
+    fs.readSync(descriptor, target, 0, target.length, offset);
+  } catch (error) {
+    if (!isDeno || codeOf(error) !== 'EBADF') throw error;
+    readReopened(descriptor, offset, target);
+  }
   if (secret === undefined) return;
   const cipher = ciphers.get(secret) ?? new FileCipher(secret, PAGE_SIZE_BYTES);
   ciphers.set(secret, cipher);
   cipher.decrypt(offset, target);
+}
+
+/**
+ * Deno lets a thread use only the descriptors that it has opened itself. The new one is not kept, because this thread does
+ * not learn when the file is closed, and its number goes to another file.
+ */
+function readReopened(descriptor: number, offset: number, target: Uint8Array): void {
+  const own = fs.openSync(`/dev/fd/${descriptor}`, 'r');
+  try {
+    fs.readSync(own, target, 0, target.length, offset);
+  } finally {
+    fs.closeSync(own);
+  }
 }
 
 /** Encrypts a temporary file with a key that only exists in the memory of this process, one page per cipher call. */

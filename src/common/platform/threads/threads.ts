@@ -2,6 +2,7 @@ import process from 'node:process';
 import { setImmediate } from 'node:timers';
 import { type MessagePort, receiveMessageOnPort, type WorkerOptions } from 'node:worker_threads';
 import type { Port } from '../../base/index.ts';
+import { isDeno } from '../runtime.ts';
 import { fromDifferences, toDifferences } from './batch-compression.ts';
 
 /** Used to queue microtasks. `queueMicrotask` costs ten times as much, as it creates an async resource each time. */
@@ -25,7 +26,7 @@ export function threadOptions(): Pick<WorkerOptions, 'execArgv' | 'env'> {
  * Deno searches all properties of a received message for ports, including each byte of an array, which costs far more than
  * the write that those bytes belong to. It does not look into a Set, so there a batch travels in one.
  */
-const HIDES_BATCHES = 'deno' in process.versions;
+const HIDES_BATCHES = isDeno;
 type Batch<T> = readonly T[] | Set<readonly T[]>;
 
 /** Compact encodings of frequent messages, as arrays of values. Other messages are cloned as they are. */
