@@ -27,6 +27,8 @@ const RUNTIMES = [
 
 // Neither runtime may contact its makers.
 Object.assign(process.env, { DENO_NO_UPDATE_CHECK: '1', DO_NOT_TRACK: '1' });
+// Deno's cache of compiled code can take a rebuilt CommonJS file for the earlier one.
+process.env.DENO_DIR = join(root, 'deno-cache');
 
 const TOUR = fileURLToPath(new URL('../../scripts/suites/tour.js', import.meta.url));
 /** Without names, the tour runs all its scenarios. The other tests here already have a failover. */
