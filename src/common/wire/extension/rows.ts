@@ -6,7 +6,7 @@ import {
   DecodeError,
   fromUtf8,
   pad8,
-  shortAscii,
+  shortText,
   THRESHOLDS,
   utf8,
   type Value,
@@ -195,7 +195,7 @@ export class ExtensionRowsReader {
 const TOO_SHORT = 'a batch of result rows is truncated';
 
 function textOf(bytes: Uint8Array, start: number, length: number): string {
-  return shortAscii(bytes, start, length) ?? fromUtf8(bytes.subarray(start, start + length));
+  return shortText(bytes, start, length) ?? fromUtf8(bytes.subarray(start, start + length));
 }
 
 /** Returns the size of a row's header, which has four bits of type per column and is padded to whole words. */

@@ -4,7 +4,7 @@ import {
   isInt64,
   QuorateError,
   SQLITE,
-  shortAscii,
+  shortText,
   type Value,
 } from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
@@ -551,7 +551,7 @@ export class Statement {
     const at = this.#exports.sqlite3_column_text(this.#at, this.#source(column));
     const length = this.#exports.sqlite3_column_bytes(this.#at, this.#source(column));
     const { bytes, buffer } = this.#library;
-    return shortAscii(bytes, at, length) ?? buffer.toString('utf8', at, at + length);
+    return shortText(bytes, at, length) ?? buffer.toString('utf8', at, at + length);
   }
 
   /** Returns a value according to its type. Blobs are copied. */
