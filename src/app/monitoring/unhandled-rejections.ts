@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import process from 'node:process';
 import { withResolvers } from '../../common/base/index.ts';
+import { isNode } from '../../common/platform/index.ts';
 
 /**
  * Calls `run`, and fails as soon as a promise that it has created is rejected without a handler. Only the runtime knows
@@ -13,7 +14,7 @@ export async function watchRejections(run: () => Promise<void>): Promise<void> {
   const unhandled = withResolvers<never>();
   const notice = (reason: unknown): void => {
     // Node calls the listeners in the context of the promise. Other runtimes may not, so there any rejection counts.
-    const isOwn = context.getStore() ?? ('bun' in process.versions || 'deno' in process.versions);
+    const isOwn = context.getStore() ?? !isNode;
     if (isOwn) unhandled.reject(reason);
   };
   const event = survivesRejections() ? 'unhandledRejection' : 'uncaughtExceptionMonitor';
