@@ -89,16 +89,19 @@ async function start(data: ConsensusThreadData): Promise<ConsensusCalls> {
   const loaded = withResolvers<void>();
   const death = withResolvers<never>();
   let sink = (record: LogRecord): void => post({ kind: 'log', record });
+  const logger = recordingLogger((record) => sink(record));
   const starting = startNodeServer(
     options,
     () => spawnSqlThreads(hostDirectories, options, loaded.resolve, death.reject),
     new SharedFreshness(freshness),
-    recordingLogger((record) => sink(record)),
+    logger,
     (event) => post({ kind: 'event', event }),
     data.hasVeto ? askVeto : undefined,
   );
   // Stop if a SQL thread dies. Otherwise a leader would keep sending heartbeats but answer no queries.
   death.promise.catch((error: Error) => {
+    const { message: reason, stack } = error;
+    logger('error', 'the node is stopping because an SQL thread has died', { reason, stack });
     fail(error);
     const exit = (): void => process.exit(1);
     setTimeout(exit, STOP_MS);

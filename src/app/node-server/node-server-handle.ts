@@ -8,6 +8,7 @@ import {
   AssertionError,
   type Connection,
   IdTable,
+  type Logger,
   type Network,
   QuorateError,
   type Resolvers,
@@ -22,6 +23,7 @@ import { HostedNode } from '../in-process/hosted-node.ts';
 import type { SharedReplica } from '../in-process/leased-reader.ts';
 import { NodePages, type NodePagesOptions } from '../in-process/pages.ts';
 import { SharedFreshness } from '../in-process/shared-freshness.ts';
+import { recordingLogger } from '../logging.ts';
 import type { LogSink } from '../options.ts';
 import type { BootstrapVeto } from '../start/peers.ts';
 import { forkMemory } from '../threads/page-memory.ts';
@@ -155,6 +157,7 @@ export async function startThreaded(
 /** Starts the consensus thread and makes calls to it. */
 class ConsensusThread {
   readonly #worker: Worker;
+  readonly #logger: Logger;
   readonly #listener: (event: NodeEvent) => void;
   readonly #calls = new IdTable<Resolvers<unknown>>();
   #ending = false;
@@ -166,6 +169,7 @@ class ConsensusThread {
     listener: (event: NodeEvent) => void,
     veto: BootstrapVeto | undefined,
   ) {
+    this.#logger = recordingLogger(log);
     this.#listener = listener;
     this.#worker = startThread('consensus-thread.js', {
       workerData: data,
@@ -236,6 +240,7 @@ class ConsensusThread {
     this.#calls.clear();
     if (this.#ending) return;
     this.#ending = true;
+    this.#logger('error', 'the node has stopped because its consensus thread has died', { reason });
     this.#listener({ kind: 'stopped', reason });
   }
 }

@@ -1,29 +1,13 @@
-import { cpSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
-import { freePort } from '../../support/processes/processes.ts';
 import { Program } from '../../support/processes/program.ts';
-import { directoryForTest } from '../../support/temporary-directory.ts';
-
-const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
+import { install } from './package-copy.ts';
 
 afterAll(() => Program.killAll());
-
-/** Makes a copy of the package, and chooses a data directory and an address for its node. */
-async function install(): Promise<{ installed: string; dir: string; address: string }> {
-  const parent = directoryForTest('replaced');
-  const installed = join(parent, 'quorate');
-  mkdirSync(installed);
-  for (const name of ['bin', 'dist/app', 'dist/dashboard/page', 'package.json']) {
-    cpSync(join(ROOT, name), join(installed, name), { recursive: true });
-  }
-  symlinkSync(join(ROOT, 'node_modules'), join(installed, 'node_modules'));
-  return { installed, dir: join(parent, 'data'), address: `127.0.0.1:${await freePort()}` };
-}
 
 /** Lets the SQL thread load its code a second late, as on a busy machine. */
 function delaySqlThread(installed: string): void {
