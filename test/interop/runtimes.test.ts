@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { READER_IDLE_MS } from '../../dist/app/threads/reader-on-demand.js';
 import { connect } from '../../dist/index.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
 import { FaultyHost, prepareFaults } from '../support/processes/faults.ts';
@@ -56,6 +57,19 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     const { code, stdout, stderr } = await new Program([...run, program, root]).finish();
     expect({ code, stdout }, stderr).toEqual({ code: 0, stdout: '2,3\n' });
   });
+
+  test.runIf(IS_FULL_RUN).concurrent.each(RUNTIMES)(
+    'a node in %s still answers after its reader has been idle',
+    async (name, run) => {
+      const program = fileURLToPath(new URL('idle-reader.mjs', import.meta.url));
+      const place = [join(root, `idle-${name}`), `127.0.0.1:${await freePort()}`];
+      const waitMs = 2.2 * READER_IDLE_MS;
+      const running = new Program([...run, program, ...place, String(waitMs)]);
+      const { code, stdout, stderr } = await running.finish(3 * waitMs);
+      expect(code, stderr).toBe(0);
+      expect(stdout).toBe('before: 500000\nafter: 1000000\n');
+    },
+  );
 
   test.each(RUNTIMES)('a replica is refused in %s', async (_name, run) => {
     const flags = ['--replica', '--join', `127.0.0.1:${await freePort()}`];

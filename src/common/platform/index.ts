@@ -22,7 +22,7 @@ export * from './network/unused-connections.ts';
 export * from './process-name.ts';
 export * from './process-time-zone.ts';
 export * from './random.ts';
-export { isNode } from './runtime.ts';
+export { isDeno, isNode } from './runtime.ts';
 export * from './sha256.ts';
 export * from './sqlite-files/placeholder.ts';
 export * from './sqlite-files/replace-file.ts';
