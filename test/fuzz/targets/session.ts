@@ -4,6 +4,8 @@ import {
   decodeClientResponse,
   decodeExtensionResponse,
   encodeClientRequest,
+  INDEXED_DUMP,
+  RESPONSE,
   RowSetWriter,
 } from '../../../src/common/wire/index.ts';
 import { encodeRequest } from '../../support/batches.ts';
@@ -17,6 +19,8 @@ import { demand, inPieces, randomOf } from './check.ts';
 import { rowBatches } from './rows.ts';
 
 const EXTENSION_FIRST = 32;
+/** An indexed dump has this much in front of its files. */
+const LOG_INDEX_BYTES = 8;
 
 /**
  * A session of the server from its first byte. The node below it answers as it likes: at once, later, never, with
@@ -142,9 +146,10 @@ const endedHarness = new WeakSet<SessionHarness>();
 function checkSent(at: SessionHarness): void {
   const sent = at.take();
   demand(sent.length === 0 || !endedHarness.has(at), 'sent after the end of the connection');
-  for (const { type, body } of sent) {
+  for (const { type, schema, body } of sent) {
+    const hasLogIndex = type === RESPONSE.files && schema === INDEXED_DUMP;
     if (type >= EXTENSION_FIRST) decodeExtensionResponse(type, body);
-    else readPlain(type, body);
+    else readPlain(type, hasLogIndex ? body.subarray(LOG_INDEX_BYTES) : body);
   }
   if (at.ended !== undefined || at.takenOver !== undefined) endedHarness.add(at);
 }
