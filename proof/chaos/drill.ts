@@ -4,9 +4,14 @@ import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import { CLAIMS_DATABASE, must } from '../../src/common/base/index.ts';
-import { openDisk } from '../../src/common/platform/index.ts';
+import { openDisk, systemClock } from '../../src/common/platform/index.ts';
 import { DirectoryView, databaseImages, readDirectory } from '../../src/core/offline/index.ts';
-import { askMembers, assessCluster, type ClusterHealth } from '../../src/health/index.ts';
+import {
+  askMembers,
+  assessCluster,
+  type ClusterHealth,
+  withLeaderContacts,
+} from '../../src/health/index.ts';
 import type { Fleet } from './cluster/fleet.ts';
 import { type Machine, PROGRAM, SNAPSHOT_TRAILING } from './cluster/machine.ts';
 import { BALLAST_DATABASE } from './faults/outgrow.ts';
@@ -49,7 +54,8 @@ export class Drill {
     const { admin, machines } = this.#fleet;
     const servers = machines.filter(({ absent }) => !absent).map(({ address }) => address);
     // `quorate status` prints this verdict. The proxies would refuse the command itself, as an unknown caller.
-    return assessCluster(await askMembers(admin.cluster, servers, async () => undefined));
+    const replies = await askMembers(admin.cluster, servers, async () => undefined);
+    return assessCluster(await withLeaderContacts(admin.cluster, replies, systemClock));
   }
 
   async #followStatus(): Promise<void> {

@@ -1,4 +1,4 @@
-export { makeTemporary, timeLimit } from '../common/platform/index.ts';
+export { makeTemporary, systemClock, timeLimit } from '../common/platform/index.ts';
 export { missingText } from '../core/offline/index.ts';
 export { directoryAddress } from '../host/index.ts';
 export { type ClusterClient, openClient } from './cluster-client.ts';

@@ -79,8 +79,8 @@ export function ClusterMap({ members, chosen, choose }: MapProps) {
   );
 }
 
-function linkState({ answers, problem }: MemberReport): string {
-  if (!answers) return 'bad';
+function linkState({ answers, heardByLeader, problem }: MemberReport): string {
+  if (!answers && !heardByLeader) return 'bad';
   return problem === undefined ? 'good' : 'slow';
 }
 
@@ -94,7 +94,8 @@ export function roleText({ role, leader, answers }: MemberReport): string {
   return role === '' ? 'Not a member' : `${role.charAt(0).toUpperCase()}${role.slice(1)}`;
 }
 
-function stateText({ answers, lag, leader, role, problem }: MemberReport): string {
+function stateText({ answers, heardByLeader, lag, leader, role, problem }: MemberReport): string {
+  if (heardByLeader) return 'reachable from the leader';
   if (!answers) return 'does not answer';
   if (leader) return 'handles all writes';
   if (problem !== undefined) return 'needs attention';

@@ -184,13 +184,16 @@ function memberColumns(own: string): readonly Column<MemberReport>[] {
   const name = (member: MemberReport) => (
     <>
       <span class={`dot ${stateOf(member)}`} /> <code>{member.address}</code>{' '}
+      {member.reachedThrough !== undefined && (
+        <span class="quiet">via {member.reachedThrough} </span>
+      )}
       {member.address !== own && <PageLink member={member} />}
     </>
   );
   return [
     ['Member', name],
     ['Role', roleText],
-    ['Lag', ({ answers, lag }) => (answers ? numberText(lag) : 'unreachable'), 'number'],
+    ['Lag', lagText, 'number'],
     ['Term', ({ term }) => numberText(term), 'number'],
     ['Applied', ({ applied }) => numberText(applied), 'number'],
     ['Log', ({ logBytes }) => bytesText(logBytes), 'number'],
@@ -202,6 +205,10 @@ function memberColumns(own: string): readonly Column<MemberReport>[] {
     ['Certificate expires', ({ profile }) => profile && certificateText(profile)],
     ['Clock', ({ profile, clockMs }) => profile && clockText(clockMs), 'number wraps'],
   ];
+}
+
+function lagText({ answers, heardByLeader, lag }: MemberReport): string {
+  return answers || heardByLeader ? numberText(lag) : 'unreachable';
 }
 
 function memoryText({ dataBytes, dataBytesInMemory }: ProfileReport): string {

@@ -10,8 +10,8 @@ const HEALTH = {
 export type Health = (typeof HEALTH)[keyof typeof HEALTH];
 
 /** Tells a cluster that cannot be written to from one that has a problem but works. `isStale`: the last poll failed. */
-export function healthOf({ ok, writes }: ClusterReport, isStale: boolean): Health {
-  if (isStale) return HEALTH.unknown;
+export function healthOf({ ok, writes, isUnknown }: ClusterReport, isStale: boolean): Health {
+  if (isStale || isUnknown) return HEALTH.unknown;
   if (writes === false) return HEALTH.outage;
   return ok ? HEALTH.good : HEALTH.degraded;
 }

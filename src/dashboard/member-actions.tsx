@@ -12,7 +12,7 @@ interface ActionsProps {
 export function MemberActions({ member, canWrite }: ActionsProps) {
   const [message, setMessage] = useState('');
   const [isBusy, setBusy] = useState(false);
-  const { id, address, leader, role, answers } = member;
+  const { id, address, leader, role, answers, heardByLeader } = member;
   const change = async (name: string, request: object, done: string): Promise<void> => {
     setBusy(true);
     try {
@@ -37,7 +37,7 @@ export function MemberActions({ member, canWrite }: ActionsProps) {
       <code>{address}</code>
       <button
         type="button"
-        disabled={isBusy || leader || role !== 'voter' || !answers}
+        disabled={isBusy || leader || role !== 'voter' || !(answers || heardByLeader)}
         onClick={() => change('transfer', { id }, `${address} is now the leader.`)}
       >
         Make leader

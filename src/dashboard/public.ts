@@ -14,7 +14,12 @@ export interface MemberReport {
   readonly id: string;
   readonly address: string;
   readonly role: Role | '';
+  /** Whether the member answers the node that serves the page. */
   readonly answers: boolean;
+  /** The address through which it answers, if that node cannot reach its own. */
+  readonly reachedThrough?: string | undefined;
+  /** Set if that node cannot reach the member, but the leader can. */
+  readonly heardByLeader?: boolean | undefined;
   readonly leader: boolean;
   /** Log entries that the leader has and this member lacks; missing if unknown. */
   readonly lag?: number | undefined;
@@ -53,6 +58,8 @@ export interface ClusterReport {
   readonly writes?: boolean | undefined;
   /** Whether a transaction or a long queue keeps the writes to a database waiting. */
   readonly isBlocked?: boolean | undefined;
+  /** Set if the cluster may well work, but the node that serves the page reaches too few members to tell. */
+  readonly isUnknown?: boolean | undefined;
   readonly summary: string;
   /** Findings that do not make the cluster unhealthy, such as a member that alone is unencrypted. */
   readonly warnings?: readonly string[] | undefined;

@@ -10,16 +10,17 @@ export function withBrokenLinks(
   states: readonly StatusReport[],
 ): { readonly members: readonly MemberHealth[]; readonly separated: number } {
   const voters = members.filter(({ role, stores }) => role === 'voter' && stores);
-  const connected = new Set(states.filter(({ id }) => voters.some((voter) => voter.id === id)));
+  const connected = new Set(voters);
   const problems = new Map<MemberHealth['id'], string>();
-  for (const state of connected) {
+  for (const voter of connected) {
+    const unreachable = states.find(({ id }) => id === voter.id)?.unreachableVoters ?? [];
     const lost = [...connected]
-      .filter((other) => state.unreachableVoters?.includes(other.id))
+      .filter((other) => unreachable.some((id) => id === other.id))
       .map(({ address }) => address);
     if (lost.length === 0) continue;
-    connected.delete(state);
+    connected.delete(voter);
     problems.set(
-      state.id,
+      voter.id,
       `cannot reach ${lost.join(' and ')}, which it may need to elect a new leader: check the network and the firewalls between them`,
     );
   }

@@ -1,6 +1,8 @@
 export { type AskStarting, askAll, askMembers, askNode } from './ask.ts';
 export type { MemberHealth } from './availability.ts';
 export { assessCluster, type ClusterHealth } from './health.ts';
+export { withLeaderContacts } from './leader-contacts.ts';
+export { leaderEvidence } from './leader-evidence.ts';
 export { diagnoseLeaderless } from './leaderless.ts';
 export { memberFacts } from './member-facts.ts';
 export { copyReadiness, nodeReadiness } from './node-readiness.ts';
@@ -11,6 +13,7 @@ export { foreignAddresses, splitBrainWarning } from './split-brain.ts';
 export {
   type ClusterReplies,
   leaderOf,
+  type MemberReply,
   newestMembers,
   replyOf,
   type StatusReply,

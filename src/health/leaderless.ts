@@ -2,8 +2,9 @@ import type { StatusReport } from '../client/index.ts';
 import { type Member, sameAddress, shellCommand } from '../common/base/index.ts';
 import { conditionOf } from '../common/cluster/index.ts';
 import { assessCluster } from './health.ts';
+import { leaderEvidence } from './leader-evidence.ts';
 import { rejoinAdvice, tlsRefusalAdvice } from './replication-problem.ts';
-import { type ClusterReplies, leaderOf } from './status-reply.ts';
+import { type ClusterReplies, isFromMember, leaderOf, replyOf } from './status-reply.ts';
 
 /** What a node without leader contact has found out by asking the other nodes. */
 export interface LeaderlessDiagnosis {
@@ -18,6 +19,8 @@ export interface LeaderlessDiagnosis {
 const NO_PROBLEM: LeaderlessDiagnosis = { isSpare: undefined, isCertain: false, why: undefined };
 
 const NO_LEADER = 'there is no leader, so queries have to wait: ';
+const CANNOT_SERVE = 'this node cannot serve clients: ';
+const LEADER_UNREACHED = 'the cluster has a leader, but this node cannot reach it';
 
 /** Diagnoses a node without leader contact. `own` is its status; `asked` has the answers of the other nodes. */
 export function diagnoseLeaderless(own: StatusReport, asked: ClusterReplies): LeaderlessDiagnosis {
@@ -34,41 +37,47 @@ export function diagnoseLeaderless(own: StatusReport, asked: ClusterReplies): Le
   }
   // The bootstrap logs what a held node is waiting for.
   if (own.bootstrap?.held !== undefined) return NO_PROBLEM;
-  const listed = listedMembers(own, asked);
-  if (listed === undefined)
-    return isNew ? NO_PROBLEM : { ...NO_PROBLEM, why: `${NO_LEADER}${whyNoLeader(own, asked)}` };
+  const witnesses = withoutOwnView(own, asked);
+  const leader = leaderOf(witnesses);
+  if (leader === undefined)
+    return isNew ? NO_PROBLEM : { ...NO_PROBLEM, why: whyNoLeader(own, asked) };
+  const listed = leader.state?.members ?? asked.members;
   const isSpare = listed.some(({ id, role }) => id === own.id && role === 'spare');
   const seen = leaderOf(asked)?.state?.followers.find(({ id }) => id === own.id)?.health;
   const isCatchingUp = seen !== undefined && conditionOf({ health: seen }) === 'behind';
   if (isSpare || isNew || isCatchingUp) return { ...NO_PROBLEM, isSpare };
-  return {
-    ...NO_PROBLEM,
-    isSpare,
-    why: `this node cannot serve clients: ${whyNotReached(own, listed, asked)}`,
-  };
+  // A follower's list may be older than this node's membership, so only the leader's can show that it was removed.
+  const isLeaderSilent = listed.some(
+    (member) => member.id === leader.id && replyOf(member, asked.answers).kind === 'none',
+  );
+  const isListed = listed.some(({ id }) => id === own.id);
+  const why = isLeaderSilent && !isListed ? LEADER_UNREACHED : whyNotReached(own, listed, asked);
+  return { ...NO_PROBLEM, isSpare, why: `${CANNOT_SERVE}${why}` };
 }
 
-/** Returns the members according to the leader that other nodes report; undefined if they report none. */
-function listedMembers(
-  own: StatusReport,
-  { members, answers }: ClusterReplies,
-): readonly Member[] | undefined {
-  // Ignore answers from this node and from nodes that name it as leader: they may not know yet that it was deposed.
+/** Leaves out this node and the nodes that name it as leader: they may not know yet that it was deposed. */
+function withoutOwnView(own: StatusReport, { members, answers }: ClusterReplies): ClusterReplies {
   const others = [...answers].filter(
     ([, answer]) =>
       answer.kind !== 'state' || ![answer.state.id, answer.state.leader?.id].includes(own.id),
   );
-  const leader = leaderOf({ members, answers: new Map(others) });
-  return leader && (leader.state?.members ?? members);
+  return { members, answers: new Map(others) };
 }
 
-function whyNoLeader(own: StatusReport, { members, answers }: ClusterReplies): string {
+/** Explains the state of a node that has found no leader, and no voter that names one. */
+function whyNoLeader(own: StatusReport, asked: ClusterReplies): string {
+  const evidence = leaderEvidence(withoutOwnView(own, asked));
+  if (evidence !== undefined) return `${CANNOT_SERVE}it cannot reach the leader, but ${evidence}`;
+  // A node that does not vote still names its last leader, which is no evidence of one.
+  const health = own.health && { ...own.health, roundTripAgeMs: undefined };
+  const state = { ...own, leader: undefined, health };
   const { summary, members: assessed } = assessCluster({
-    members: members.length > 0 ? members : own.members,
-    answers: new Map([...answers, [own.address, { kind: 'state', state: own }]]),
+    members: asked.members.length > 0 ? asked.members : own.members,
+    answers: new Map([...asked.answers, [own.address, { kind: 'state', state }]]),
   });
   const missing = assessed.filter(({ role, stores }) => role === 'voter' && !stores);
-  return [summary, ...missing.map(({ address, problem }) => `${address} ${problem}`)].join('; ');
+  const problems = missing.map(({ address, problem }) => `${address} ${problem}`);
+  return NO_LEADER + [summary, ...problems].join('; ');
 }
 
 /** Explains why the cluster has a leader that does not contact this node. */
@@ -84,7 +93,7 @@ function whyNotReached(
     const text = 'the cluster has a leader, but the leader cannot reach this node';
     if (sameAddress(me.address, own)) return text;
     const there = answers.get(me.address);
-    if (there?.kind === 'state' && there.state.id === id) {
+    if (there !== undefined && isFromMember(there, me)) {
       return `${text}, because this node was started on a copy of the data directory of the member at ${me.address}. Stop this node, ${rejoin}`;
     }
     return (

@@ -55,12 +55,13 @@ export function replicaStates(
 
 /** Leaves out the answers of replicas, except at a member's address, where they show that the member is missing. */
 export function withoutReplicas(
-  { members, answers }: ClusterReplies,
+  replies: ClusterReplies,
   replicas: readonly ReplicaHealth[],
 ): ClusterReplies {
+  const { members, answers } = replies;
   const kept = [...answers].filter(([address, answer]) => {
     if (members.some((member) => member.address === address)) return true;
     return !isFromReplica(answer) && !replicas.some((replica) => replica.address === address);
   });
-  return { members, answers: new Map(kept) };
+  return { ...replies, answers: new Map(kept) };
 }

@@ -1,6 +1,12 @@
 import type { Client, Database } from '../../../src/client/index.ts';
 import { messageOf } from '../../../src/common/base/index.ts';
-import { askMembers, assessCluster, type ClusterHealth } from '../../../src/health/index.ts';
+import { systemClock } from '../../../src/common/platform/index.ts';
+import {
+  askMembers,
+  assessCluster,
+  type ClusterHealth,
+  withLeaderContacts,
+} from '../../../src/health/index.ts';
 import type { Fleet } from '../cluster/fleet.ts';
 import type { Machine } from '../cluster/machine.ts';
 
@@ -49,7 +55,10 @@ export class Observer {
 
   async signals(): Promise<Signals> {
     // `quorate status` prints this verdict. The proxies would refuse the command itself, as an unknown caller.
-    const asking = askMembers(this.#client.cluster, this.#fleet.addresses, async () => undefined);
+    const { cluster } = this.#client;
+    const asking = askMembers(cluster, this.#fleet.addresses, async () => undefined).then(
+      (replies) => withLeaderContacts(cluster, replies, systemClock),
+    );
     const [replies, serving, ready] = await Promise.all([
       asking,
       this.#passing('/serving'),

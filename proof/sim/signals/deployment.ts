@@ -1,6 +1,11 @@
 import type { Client, Database } from '../../../src/client/index.ts';
 import { must, type Random, randomBelow } from '../../../src/common/base/index.ts';
-import { askMembers, assessCluster, type ClusterHealth } from '../../../src/health/index.ts';
+import {
+  askMembers,
+  assessCluster,
+  type ClusterHealth,
+  withLeaderContacts,
+} from '../../../src/health/index.ts';
 import type { Pick, Trial } from '../profile/trial.ts';
 import type { SimulatedProcess } from '../world/process.ts';
 import type { World } from '../world/world.ts';
@@ -63,9 +68,10 @@ export class Deployment {
   /** The verdict of `quorate status`. */
   status(): Promise<ClusterHealth> {
     const { addresses } = this.world.fleet;
-    return this.withNewClient(async ({ cluster }) =>
-      assessCluster(await askMembers(cluster, addresses, async () => undefined)),
-    );
+    return this.withNewClient(async ({ cluster }) => {
+      const replies = await askMembers(cluster, addresses, async () => undefined);
+      return assessCluster(await withLeaderContacts(cluster, replies, this.world.scheduler));
+    });
   }
 
   async withNewClient<T>(use: (client: Client) => Promise<T>): Promise<T> {

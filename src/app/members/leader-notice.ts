@@ -6,6 +6,7 @@ import {
   diagnoseLeaderless,
   foreignAddresses,
   leaderOf,
+  type MemberReply,
   replyOf,
   type StatusReply,
   splitBrainWarning,
@@ -125,11 +126,16 @@ export class LeaderNotice {
   }
 }
 
-/** Returns the members that answer the leader, but have not answered this node. */
+/** Returns the members that answer the leader, but have not answered this node at their own address. */
 function missedFollowers(asked: ClusterReplies): NodeId[] {
   const followers = leaderOf(asked)?.state?.followers ?? [];
   return asked.members
-    .filter((member) => ['none', 'refused'].includes(replyOf(member, asked.answers).kind))
+    .filter((member) => isMissed(replyOf(member, asked.answers)))
     .map(({ id }) => id)
     .filter((id) => followers.some((each) => each.id === id && each.state !== 'silent'));
+}
+
+function isMissed(reply: MemberReply): boolean {
+  if (reply.kind === 'state') return reply.state.reachedThrough !== undefined;
+  return reply.kind === 'none' || reply.kind === 'refused';
 }

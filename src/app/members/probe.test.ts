@@ -21,7 +21,7 @@ function cluster(found: Readonly<Record<string, NodeId | 'c'>>) {
       const id = at(address);
       if (id === 'c')
         throw new QuorateError('NOT_SUPPORTED', `${address} runs C dqlite rather than Quorate`);
-      return { id } as NodeStatusReport;
+      return { id, address } as NodeStatusReport;
     },
     describe: async (id: NodeId) => {
       const answering = at(MEMBERS.find((member) => member.id === id)?.address ?? '');

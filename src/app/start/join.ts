@@ -10,7 +10,7 @@ import {
 } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
 import type { Node, NodePlatform, PeerBootstrap } from '../../core/node/index.ts';
-import { askAll, newestMembers, statusReportsOf } from '../../health/index.ts';
+import { askAll, leaderEvidence, newestMembers, statusReportsOf } from '../../health/index.ts';
 import { clearFlag, type Identity, readFlags, setFlag } from '../../host/index.ts';
 import { FormerMember, JoinRefused } from './former-member.ts';
 import { whyUnreachable } from './unreachable-servers.ts';
@@ -32,6 +32,8 @@ const LOST =
 const NO_LEADER =
   'the cluster accepts new members only while it has a leader, which requires a majority of its voters to be running; ' +
   `start all members that still have their data directories. ${LOST}`;
+const NO_ANSWER_OF_LEADER =
+  'the request to join has timed out. Check that this host and the leader reach each other';
 const NO_CLUSTER =
   'no node that answers is a member of a cluster. To create a new cluster, start every node with --peers and the addresses of all nodes, ' +
   'instead of --join. Alternatively, add --start bootstrap on exactly one node, for its first start only. If the cluster already exists, start the members that still have their data directories';
@@ -131,8 +133,11 @@ async function explain(
     return { reason: `no node answers at ${silent.join(', ')}` };
   const refused = answers.find((answer) => answer.kind === 'refused');
   if (refused !== undefined) return { reason: new QuorateError('TLS_REFUSED', refused.reason) };
+  const members = newestMembers(answers);
+  const evidence = leaderEvidence({ members, answers: new Map(replies) });
+  if (evidence !== undefined) return { reason: `${evidence}, but ${NO_ANSWER_OF_LEADER}` };
   // C dqlite nodes do not report their members, so they are assumed to belong to a cluster.
-  const isMember = answers.some(({ kind }) => kind === 'c') || newestMembers(answers).length > 0;
+  const isMember = answers.some(({ kind }) => kind === 'c') || members.length > 0;
   const hasNoCluster = !isMember && statusReportsOf(answers).length > 0;
   return { reason: hasNoCluster ? NO_CLUSTER : NO_LEADER, hasNoCluster };
 }

@@ -1,6 +1,13 @@
+import { systemClock } from '../../app/index.ts';
 import type { Cluster, NodeStatusReport } from '../../client/index.ts';
-import { messageOf, type NodeId, printable, sameAddress } from '../../common/base/index.ts';
-import { askAll, replyOf } from '../../health/index.ts';
+import {
+  messageOf,
+  type NodeId,
+  printable,
+  type Role,
+  sameAddress,
+} from '../../common/base/index.ts';
+import { askAll, type MemberHealth, replyOf, withLeaderContacts } from '../../health/index.ts';
 import { type CommandInput, checkAddress, parseId, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withCluster } from '../connection-options.ts';
@@ -16,6 +23,16 @@ type Action = (
   words: readonly string[],
   input: CommandInput,
 ) => Promise<string | number>;
+
+/** A row of `quorate cluster list`. */
+interface ListedMember
+  extends Pick<
+    MemberHealth,
+    'address' | 'leader' | 'answers' | 'reachedThrough' | 'heardByLeader'
+  > {
+  readonly id: string;
+  readonly role: Role;
+}
 
 /** The actions of `quorate cluster`, each with its maximum number of arguments. */
 const ACTIONS: Readonly<Record<string, readonly [Action, words: number]>> = {
@@ -68,25 +85,44 @@ async function list(cluster: Cluster, _: readonly string[], input: CommandInput)
   const leader = await cluster.leader();
   const members = await cluster.members(READ_OPTIONS);
   const addresses = members.map(({ address }) => address);
-  const answers = await askAll(cluster, addresses);
-  const listed = members.map((member) => ({
-    id: String(member.id),
-    address: member.address,
-    role: member.role,
-    leader: member.id === leader?.id,
-    answers: ['state', 'c'].includes(replyOf(member, answers).kind),
-  }));
+  // A member may answer only at an address that the user has named, such as a forwarded port.
+  const answers = await askAll(cluster, [
+    ...new Set([...addresses, ...connectionOf(input).servers]),
+  ]);
+  const { heardByLeader = [] } = await withLeaderContacts(
+    cluster,
+    { members, answers },
+    systemClock,
+  );
+  const listed = members.map((member): ListedMember => {
+    const reply = replyOf(member, answers);
+    return {
+      id: String(member.id),
+      address: member.address,
+      role: member.role,
+      leader: member.id === leader?.id,
+      answers: reply.kind === 'state' || reply.kind === 'c',
+      reachedThrough: reply.kind === 'state' ? reply.state.reachedThrough : undefined,
+      heardByLeader: heardByLeader.some(({ id }) => id === member.id) || undefined,
+    };
+  });
   printResult(input, listed, () => {
     const rows = listed.map((member) => [
       member.id,
       member.address,
       member.role,
       member.leader ? 'yes' : '',
-      member.answers ? '' : 'NO ANSWER',
+      stateCell(member),
     ]);
     return formatTable(['id', 'address', 'role', 'leader', 'state'], rows, { mode: 'table' });
   });
   return 0;
+}
+
+function stateCell({ answers, reachedThrough, heardByLeader }: ListedMember): string {
+  if (reachedThrough !== undefined) return `via ${reachedThrough}`;
+  if (heardByLeader) return 'reachable from the leader';
+  return answers ? '' : 'NO ANSWER';
 }
 
 async function add(cluster: Cluster, [id, address]: readonly string[]): Promise<string> {

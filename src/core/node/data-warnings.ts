@@ -1,4 +1,4 @@
-import { RECOVERY_ADVICE } from '../../common/cluster/index.ts';
+import { REPLACEMENT_ADVICE } from '../../common/cluster/index.ts';
 
 // Log messages about data that this node or another member lacks.
 
@@ -9,7 +9,7 @@ export const MISSING_PAGES =
 
 export const QUARANTINED =
   'this node is quarantined: it may have lost data that it had acknowledged, ' +
-  `so it neither votes nor acknowledges writes. ${RECOVERY_ADVICE}`;
+  `so it neither votes nor acknowledges writes. ${REPLACEMENT_ADVICE}. In that case, quorate status says how to continue`;
 
 export const MEMBER_LOST_ENTRIES =
   'a member has lost log entries that it had acknowledged: ' +

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { TestClock } from '../../../test/fakes/test-clock.ts';
 import { logIndex, QuorateError, term, tlsPlaceholders } from '../../common/base/index.ts';
 import { ALL_RIGHTS } from '../../common/rights/index.ts';
 import type { ClusterReport } from '../../dashboard/public.ts';
@@ -25,6 +26,7 @@ async function status(address: string): Promise<object> {
 async function report(measured: object, reported: object = {}): Promise<ClusterReport> {
   const options: Partial<HttpContext> = {
     dashboard: 'read',
+    clock: new TestClock(),
     nodeAddress: () => OWN,
     tlsFlags: tlsPlaceholders({}),
     startingWork: async () => undefined,

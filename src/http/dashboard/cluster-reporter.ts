@@ -6,7 +6,12 @@ import type {
   InProgressReport,
   MemberReport,
 } from '../../dashboard/public.ts';
-import { askMembers, assessCluster, statusReportsOf } from '../../health/index.ts';
+import {
+  askMembers,
+  assessCluster,
+  statusReportsOf,
+  withLeaderContacts,
+} from '../../health/index.ts';
 import { credentialOf } from '../access.ts';
 import type { HttpContext } from '../http-context.ts';
 import { HttpError } from '../http-error.ts';
@@ -42,7 +47,7 @@ export function clusterReporter(): Call {
 }
 
 async function reportCluster(context: HttpContext): Promise<SharedReport> {
-  const { nodeAddress, startingWork, client, measurements } = context;
+  const { nodeAddress, startingWork, client, clock, measurements } = context;
   const { events: _events, slowStatements: _slow, ...node } = await measurements();
   const shared = { at: node.at, address: node.address, node };
   // A replica that does not answer would be taken for a node that has yet to join.
@@ -65,9 +70,10 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
   // This node has started, and is not asked over the network.
   const starting: typeof startingWork = async (address) =>
     address === nodeAddress() ? undefined : await startingWork(address);
-  const asked = await askMembers(timed, addresses, starting);
+  const replies = await askMembers(timed, addresses, starting);
+  const asked = await withLeaderContacts(cluster, replies, clock);
   const health = assessCluster(asked);
-  const { ok, writes, isBlocked, summary, backup, warnings } = health;
+  const { ok, writes, isBlocked, isUnknown, summary, backup, warnings } = health;
   const states = statusReportsOf(asked.answers.values());
   const databases = new Set(states.flatMap((state) => state.databases));
   const complete = (text: string): string => withTlsFlags(text, context.tlsFlags);
@@ -90,6 +96,7 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
     ok,
     writes,
     isBlocked,
+    isUnknown,
     summary: complete(summary),
     warnings: warnings.map(complete),
     members: reports,
