@@ -31,7 +31,7 @@ spec:
             - --replica
             - --join=quorate-0.quorate:9001,quorate-1.quorate:9001,quorate-2.quorate:9001
             - --dir=/data
-            # The leader connects to this port at the pod's IP address.
+            # The port for clients, and for quorate status.
             - --bind=0.0.0.0:9001
             - --cert=/secret/cluster.crt
             - --key=/secret/cluster.key

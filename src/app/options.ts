@@ -182,7 +182,10 @@ export interface ReplicaOptions
    * never votes or leads, and nobody has to remove it.
    */
   readonly replica: true;
-  /** HOST:PORT at which the leader reaches it. Default: a free port on the IP address from which it reaches the members. */
+  /**
+   * HOST:PORT at which it accepts clients, and under which the status lists it. The members need not reach it. Default: a
+   * free port on the IP address from which it reaches the members.
+   */
   readonly address?: string | undefined;
   /** Where it keeps its files, which no other process can decrypt. Default: TMPDIR, or else /var/tmp. */
   readonly dir?: string | undefined;

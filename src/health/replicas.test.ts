@@ -6,6 +6,7 @@ import type { ReplicaLag, ReplicaReport } from '../common/metrics/index.ts';
 import { askMembers } from './ask.ts';
 import { assessCluster, type ClusterHealth } from './health.ts';
 import { nodeReadiness } from './node-readiness.ts';
+import { replicasAmong, withoutReplicas } from './replicas.ts';
 
 const LEADER = '127.0.0.1:9001';
 const REPLICA = '127.0.0.1:9007';
@@ -111,4 +112,13 @@ test.each([
 ] as const)('a replica that is %s is %s', (state, readiness) => {
   const health = { caughtUpAgeMs: 99_000, roundTripAgeMs: 0, diskWaitMs: 0, limitMs: 5_000 };
   expect(nodeReadiness({ ...replica(state), health }).state).toBe(readiness);
+});
+
+test("a member that answers at a replica's private address still counts", () => {
+  const answers = new Map(
+    members('following').map((state) => [state.address, { kind: 'state', state }] as const),
+  );
+  answers.set(REPLICA, { kind: 'state', state: stateOf(2n) });
+  const replies = { members: MEMBERS, answers };
+  expect(withoutReplicas(replies, replicasAmong(replies)).answers.has(REPLICA)).toBe(true);
 });

@@ -1,12 +1,7 @@
 import type { StatusReport } from '../client/index.ts';
 import type { NodeId } from '../common/base/index.ts';
 import type { ReplicaLag, ReplicaReport, WorkProgress } from '../common/metrics/index.ts';
-import {
-  type ClusterReplies,
-  leaderOf,
-  type StatusReply,
-  statusReportsOf,
-} from './status-reply.ts';
+import { type ClusterReplies, leaderOf, statusReportsOf } from './status-reply.ts';
 
 /** A node with the option `replica`, as the leader reports it, or as it reports itself if it was asked. */
 export interface ReplicaHealth {
@@ -23,10 +18,6 @@ export interface ReplicaHealth {
 const SLOW =
   'it gets no read lease, because writes would have to wait for it. Give it a faster CPU, disk or network';
 const DISK_FULL = 'its disk is full. Restart it with more free space';
-
-function isFromReplica(answer: StatusReply): boolean {
-  return answer.kind === 'state' && answer.state.replica !== undefined;
-}
 
 /** Returns the replicas that the leader lists or that have answered, sorted by address. */
 export function replicasAmong(replies: ClusterReplies): readonly ReplicaHealth[] {
@@ -61,7 +52,9 @@ export function withoutReplicas(
   const { members, answers } = replies;
   const kept = [...answers].filter(([address, answer]) => {
     if (members.some((member) => member.address === address)) return true;
-    return !isFromReplica(answer) && !replicas.some((replica) => replica.address === address);
+    // Behind NAT, a replica's address may lead to any node from this host.
+    if (answer.kind === 'state') return answer.state.replica === undefined;
+    return !replicas.some((replica) => replica.address === address);
   });
   return { ...replies, answers: new Map(kept) };
 }

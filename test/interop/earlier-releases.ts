@@ -31,6 +31,8 @@ export const RELEASE_0_3 = 'b82be002';
 export const RELEASE_0_4 = '9a9cb9a2';
 /** Version 0.5.0, the last whose leaders send no log to replicas. */
 export const RELEASE_0_5 = '82eb4eff';
+/** Version 0.6.0, whose leaders dial their replicas. */
+export const RELEASE_0_6 = '3b6085a2';
 
 export interface Release {
   readonly commit: string;

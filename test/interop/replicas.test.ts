@@ -1,13 +1,19 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { connect, type Database, type QuorateNode, startNode } from '../../dist/index.js';
+import {
+  connect,
+  type Database,
+  type QuorateNode,
+  type ReplicaOptions,
+  startNode,
+} from '../../dist/index.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
 import { lead, votersAmong } from '../support/processes/members.ts';
 import { eventually, freePort, NodeProcess } from '../support/processes/processes.ts';
-import { SOON, untilForwarding } from '../support/processes/replicas.ts';
+import { freeAddress, SOON, untilForwarding } from '../support/processes/replicas.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_0_5 } from './earlier-releases.ts';
+import { buildRelease, RELEASE_0_5, RELEASE_0_6 } from './earlier-releases.ts';
 import { buildCNode, interoperabilityRequired } from './peers.ts';
 
 const root = directoryForFile('interop-replicas');
@@ -21,8 +27,12 @@ async function start(node: NodeProcess): Promise<NodeProcess> {
   return node;
 }
 
-async function startReplica(servers: readonly string[]): Promise<QuorateNode> {
+async function startReplica(
+  servers: readonly string[],
+  place: Pick<ReplicaOptions, 'address' | 'bind'> = {},
+): Promise<QuorateNode> {
   const replica = await startNode({
+    ...place,
     replica: true,
     join: servers,
     dir: root,
@@ -102,6 +112,51 @@ it('a replica forwards under 0.5.0, and follows whichever leader has been upgrad
     await replica.ready({ local: true });
     await expectAgreement(replica, client);
   }
+});
+
+it('replicas and leaders of 0.6.0 and of this release work in each combination', async () => {
+  await buildRelease(RELEASE_0_6, join(root, '0.6'));
+  const earlier = join(root, '0.6/bin/quorate.js');
+  const ports = [await freePort(), await freePort(), await freePort()];
+  const peers = ports.map((port) => `127.0.0.1:${port}`);
+  const [oldLeader, newLeader] = peers;
+  const flags = [...TIMERS, '--peers', peers.join()];
+  await Promise.all(
+    [earlier, undefined, earlier].map((program, at) =>
+      start(NodeProcess.inPlace(ports[at], join(root, `mixed-${at}`), flags, program)),
+    ),
+  );
+  await votersAmong(peers.join(), 3);
+  await using client = connect({ servers: peers, database: 'app' });
+  await client.execute('create table t (id integer primary key)');
+  const replicaFlags = [...TIMERS, '--replica', '--join', peers.join()];
+  const oldReplica = await start(
+    NodeProcess.inPlace(await freePort(), join(root, 'old-replica'), replicaFlags, earlier),
+  );
+  const listening = await startReplica(peers);
+  // Its address is that of a port mapping which leads nowhere.
+  const hidden = await startReplica(peers, {
+    address: await freeAddress(),
+    bind: await freeAddress(),
+  });
+  const expectToFollow = async (replicas: readonly QuorateNode[]): Promise<void> => {
+    const { index, lastInsertRowid } = await client.execute('insert into t default values');
+    const newest = (replica: QuorateNode) =>
+      replica.database('app').local?.get('select max(id) as id from t')?.id;
+    for (const replica of replicas)
+      await expect.poll(() => newest(replica), SOON).toBe(Number(lastInsertRowid));
+    await expect
+      .poll(async () => (await client.cluster.status(oldReplica.address)).applied, SOON)
+      .toBeGreaterThanOrEqual(index);
+  };
+
+  await lead(client, newLeader);
+  await expectToFollow([listening, hidden]);
+  await lead(client, oldLeader);
+  await expectToFollow([listening]);
+  await untilForwarding(hidden, 'Upgrade the members');
+  await lead(client, newLeader);
+  await expectToFollow([listening, hidden]);
 });
 
 it('a replica forwards to a cluster with C nodes, whoever leads it', async ({ skip }) => {

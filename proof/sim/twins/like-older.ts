@@ -3,6 +3,7 @@ import {
   decodeExtensionResponse,
   EXTENSION_RESPONSE,
   encodeExtensionResponse,
+  OFFERED_CONNECTIONS,
   OLD_NAMES,
   READS_FORMAT_2,
   RUNS_DRAFTS,
@@ -22,6 +23,14 @@ export function likeOlder(services: NodeServices): NodeServices {
   });
 }
 
+/** Returns the services of a node that takes no connections from its replicas, but dials them, as 0.6.0 does. */
+export function diallingReplicas(services: NodeServices): NodeServices {
+  return lacking(OFFERED_CONNECTIONS, services, {
+    follow: (question) =>
+      services.follow({ ...question, abilities: question.abilities & ~OFFERED_CONNECTIONS }),
+  });
+}
+
 /** Returns the services of a node that does not announce `abilities`, with `others` replaced as well. */
 export function lacking(
   abilities: bigint,
@@ -36,7 +45,10 @@ export function lacking(
     },
   };
   return new Proxy(services, {
-    get: (target, name) => Reflect.get(changed, name) ?? Reflect.get(target, name),
+    get: (target, name) => {
+      const value: unknown = Reflect.get(changed, name) ?? Reflect.get(target, name);
+      return typeof value === 'function' ? value.bind(target) : value;
+    },
   });
 }
 

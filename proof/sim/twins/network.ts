@@ -135,6 +135,14 @@ export class SimulatedNetwork {
     return this.narrow(route, 0);
   }
 
+  /**
+   * Lets nothing more pass on the connections that are now open on a route, and never tells their ends, as after a change
+   * of a host's IP address. New connections work.
+   */
+  strand(route: Route): void {
+    for (const link of this.#links) if (route(...link.hosts)) link.isStranded = true;
+  }
+
   isBlackholed(from: string, to: string): boolean {
     return this.bottleneck(from, to) === 0;
   }
@@ -279,6 +287,7 @@ class Link {
   readonly hosts: readonly [string, string];
   readonly dialled: LinkEnd;
   readonly accepted: LinkEnd;
+  isStranded = false;
   readonly #network: SimulatedNetwork;
   /** Why the connection broke. An end behind a black hole learns of it only afterwards. */
   #brokenBy: string | undefined;
@@ -293,6 +302,7 @@ class Link {
   }
 
   break(reason: string): void {
+    if (this.isStranded) return;
     const error = Object.assign(new Error(reason), { code: 'ECONNRESET' });
     const [from, to] = this.hosts;
     const reachesDialled = !this.#network.isBlackholed(to, from);
@@ -512,6 +522,7 @@ class LinkEnd implements Connection {
   }
 
   #land(): void {
+    if (this.#link?.isStranded) return;
     if (this.#network.isBlackholed(this.#host, this.remoteAddress)) this.#overdue++;
     else this.#inFlight.shift()?.();
   }

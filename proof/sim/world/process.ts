@@ -3,6 +3,7 @@ import {
   type Clock,
   DamagedPage,
   type HashFactory,
+  hangUp,
   type Logger,
   type LogIndex,
   type LogLevel,
@@ -51,7 +52,7 @@ import { Witness } from '../invariants/witness.ts';
 import { routesOf } from '../twins/bottlenecks.ts';
 import { type DiskCall, type DiskFault, type DiskView, SimulatedDisk } from '../twins/disk.ts';
 import { likeC } from '../twins/like-c.ts';
-import { lacking, likeOlder, withoutDrafts } from '../twins/like-older.ts';
+import { diallingReplicas, lacking, likeOlder, withoutDrafts } from '../twins/like-older.ts';
 import type { SimulatedNetwork } from '../twins/network.ts';
 import { type PortDelays, simulatedPorts } from '../twins/ports.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
@@ -106,6 +107,10 @@ export interface Environment {
   startsOlder(id: NodeId): boolean;
   /** The code of that version; undefined = today's code imitates it. */
   readonly olderCode: NodeCode | undefined;
+  /** Whether a node dials its replicas, as 0.6.0 does. */
+  dialsReplicas(id: NodeId): boolean;
+  /** Whether other nodes can connect to a node. Clients always can. */
+  readonly acceptsNodes: boolean;
   readonly formats: LogFormats;
   readonly trace: TraceHash;
   log(level: LogLevel, host: string, message: string): void;
@@ -504,9 +509,10 @@ export class SimulatedProcess {
     const watched = watchedServices(node, (database, begunAt) =>
       this.#arrives(clock, database, begunAt),
     );
+    const feeding = this.#environment.dialsReplicas(this.id) ? diallingReplicas(watched) : watched;
     const services = formats.isOlder(this.id)
-      ? lacking(READS_FORMAT_2 | SERVES_REPLICAS, watched)
-      : watched;
+      ? lacking(READS_FORMAT_2 | SERVES_REPLICAS, feeding)
+      : feeding;
     const server = new code.Server({
       services: isOlder && !released ? likeOlder(services) : services,
       hash,
@@ -520,6 +526,8 @@ export class SimulatedProcess {
     if (clock.alive) {
       await network.at(this.address).listen(this.address, (connection) => {
         const asks = network.isServer(connection.remoteAddress);
+        const isOtherNode = asks && connection.remoteAddress !== this.address;
+        if (isOtherNode && !this.#environment.acceptsNodes) return hangUp(connection);
         const reticent = asks && this.#environment.isReticent(this.id);
         const own = isOlder && !released ? withoutDrafts(connection) : connection;
         server.accept(reticent ? likeC(own) : own);

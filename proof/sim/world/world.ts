@@ -170,6 +170,9 @@ export class World {
       isReticent: (id: NodeId) =>
         profile.secondCluster && this.stream(`reticence of ${id}`).uint32() % 2 === 0,
       startsOlder: (id: NodeId) => this.#older.starts(id),
+      dialsReplicas: (id: NodeId) =>
+        profile.replicas?.hasDiallingMembers === true && id % 2n === 1n,
+      acceptsNodes: true,
       formats: new LogFormats(this.stream('log formats'), profile),
       olderCode: platform.olderCode,
       trace,

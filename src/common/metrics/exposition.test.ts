@@ -19,6 +19,17 @@ describe.each(['prometheus', 'openmetrics'] as const)('%s', (format) => {
       .get(name)
       ?.samples.map(({ value }) => value);
 
+  test('replicas with the same address share a series, which shows the worst', () => {
+    const { raft } = measured();
+    const replicas = [
+      { address: 'r:9001', state: 'following', lag: 9 },
+      { address: 'r:9001', state: 'slow', lag: 2 },
+    ] as const;
+    const more = { raft: raft && { ...raft, replicas } };
+    expect(valuesOf('quorate_replica_lag_entries', more)).toEqual([9]);
+    expect(valuesOf('quorate_replica_slow', more)).toEqual([1]);
+  });
+
   test('a strict reader accepts it', () => {
     expect(valuesOf('quorate_member_reachable')).toEqual([0]);
     const backupAt = Date.parse('2026-12-20T14:00:07Z') / 1_000;

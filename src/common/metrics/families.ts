@@ -166,6 +166,12 @@ function ofHealth({ raft }: NodeMeasurements): Metrics {
 
 function ofReplicas({ raft }: NodeMeasurements): Metrics {
   const { replica, replicas = [] } = raft ?? {};
+  // Replicas behind different NATs may have the same address, and a series must not occur twice.
+  const worstByAddress = (measure: (each: (typeof replicas)[number]) => number) =>
+    [...new Set(replicas.map(({ address }) => address))].map((address) => ({
+      labels: { address },
+      value: Math.max(...replicas.filter((each) => each.address === address).map(measure)),
+    }));
   return {
     quorate_replica_state: [
       'State of this replica: 1 for the state that it is in, 0 for the others. Reported by replicas only.',
@@ -176,15 +182,12 @@ function ofReplicas({ raft }: NodeMeasurements): Metrics {
         })),
     ],
     quorate_replica_lag_entries: [
-      'Number of log entries by which a replica is behind the leader. Reported by the leader only.',
-      replicas.map(({ address, lag }) => ({ labels: { address }, value: lag })),
+      'Number of log entries by which a replica is behind the leader; the highest, if several have this address. Reported by the leader only.',
+      worstByAddress(({ lag }) => lag),
     ],
     quorate_replica_slow: [
       '1 if a replica gets no read lease, because it would delay writes. Reported by the leader only.',
-      replicas.map(({ address, state }) => ({
-        labels: { address },
-        value: state === 'slow' ? 1 : 0,
-      })),
+      worstByAddress(({ state }) => (state === 'slow' ? 1 : 0)),
     ],
   };
 }

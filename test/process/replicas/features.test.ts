@@ -16,12 +16,13 @@ import {
 } from '../../../dist/index.js';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { BALANCED, LedgerLoad } from '../../support/ledger-load.ts';
+import { Crowd } from '../../support/processes/crowd.ts';
 import { DropInProject } from '../../support/processes/drop-in-project.ts';
 import { lead } from '../../support/processes/members.ts';
+import { eventually } from '../../support/processes/processes.ts';
 import { Program, startInProcess, startProgram, stopAll } from '../../support/processes/program.ts';
 import {
   CERT,
-  Firewall,
   freeAddress,
   KEY,
   SOON,
@@ -60,7 +61,7 @@ const MEMBER_FLAGS = [
 ];
 const peers = [await freeAddress(), await freeAddress(), await freeAddress()];
 const [memberHttp, replicaHttp] = [await freeAddress(), await freeAddress()];
-const firewall = await Firewall.blocking();
+const crowd = new Crowd();
 let leader: Program;
 let member: QuorateNode;
 let replica: QuorateNode;
@@ -122,9 +123,9 @@ beforeAll(async () => {
     }),
   ]);
   await lead(member, peers[0]);
+  await crowd.occupy(peers[0]);
   const options: ReplicaOptions = {
     ...COMMON,
-    ...firewall.place,
     replica: true,
     join: [peers[0]],
     dir: root,
@@ -136,7 +137,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await replica?.close();
-  firewall.block();
+  await crowd.leave();
   await stopAll();
 });
 
@@ -253,7 +254,7 @@ function behavesLikeMember(name: string): void {
       post(`${url}/${database}/`, token, ['SELECT n FROM counter']);
     expect((await read(name)).body).toContain('[[41]]');
     expect((await read('feeds')).status).toBe(403);
-    const servers = [isMember ? member.address : firewall.place.bind];
+    const servers = [node().address];
     await using client = connect({ servers, database: name, token, tls: { ca: TLS.cert } });
     expect(await counterOf(client)).toBe(41);
     await member.cluster.tokens.remove(name);
@@ -278,7 +279,7 @@ describe('a replica without data', () => {
     expect(() => replica.database('empty').local?.all('SELECT 1')).toThrow(
       'ready({ local: true })',
     );
-    await untilForwarding(replica, `the leader cannot connect to ${replica.address}`);
+    await untilForwarding(replica, 'which is the limit');
     await expect(replica.ready({ local: true, timeoutMs: 1 })).rejects.toMatchObject({
       code: 'TIMEOUT',
     });
@@ -287,7 +288,7 @@ describe('a replica without data', () => {
 
 describe('a replica that has caught up', () => {
   beforeAll(async () => {
-    await firewall.allow();
+    await crowd.leave();
     await replica.ready({ local: true });
   });
 
@@ -308,19 +309,21 @@ describe('a replica that no longer gets the log', () => {
   test('returns no stale row meanwhile', async () => {
     const db = replica.database('member');
     await counterOf(db, { consistency: 'lease' });
-    firewall.block();
+    await crowd.occupy(peers[0], replica.id);
     await member.database('member').execute('UPDATE counter SET n = 42');
     const levels = ['lease', 'linearizable'];
     expect(await Promise.all(levels.map((consistency) => counterOf(db, { consistency })))).toEqual([
       42, 42,
     ]);
-    await untilForwarding(replica, 'the leader cannot connect');
+    await untilForwarding(replica, 'which is the limit');
     expect(() => db.local?.all('SELECT n FROM counter', [], { maxStaleness: { ms: 500 } })).toThrow(
       expect.objectContaining({ code: 'TOO_STALE' }),
     );
   });
 
   if (IS_FULL_RUN) behavesLikeMember('outdated');
+
+  afterAll(() => crowd.leave());
 });
 
 test('a frozen replica loses the write lock', async () => {
@@ -412,7 +415,6 @@ test.runIf(IS_FULL_RUN)(
 );
 
 test('feeds and reads go on after the loss of the leader, the only member that the replica was given', async () => {
-  await firewall.allow();
   await replica.ready({ local: true });
   await expectFeedsToFollow();
   await lead(member, peers[0]);
@@ -426,10 +428,13 @@ test('feeds and reads go on after the loss of the leader, the only member that t
 });
 
 test('a replica that gets no log forwards to a leader that has joined since', async () => {
-  firewall.block();
+  const current = await eventually('a leader', () => member.cluster.leader());
+  await crowd.occupy(current.address, replica.id);
+  await untilForwarding(replica, 'which is the limit');
   const added = await startInProcess(join(root, '3'), { ...MEMBER, join: [member.address] });
   await lead(member, added.address);
-  await untilForwarding(replica, 'the leader cannot connect');
+  await crowd.occupy(added.address, replica.id);
+  await untilForwarding(replica, 'which is the limit');
   await replica.database('member').execute('UPDATE counter SET n = 44');
   expect(await counterOf(replica.database('member'))).toBe(44);
   await expectFeedsToFollow();

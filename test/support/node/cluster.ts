@@ -8,6 +8,7 @@ import {
   fromUtf8,
   LIMITS,
   logIndex,
+  type Network,
   type NodeId,
   PAGE_SIZE_BYTES,
   SeededRandom,
@@ -30,6 +31,7 @@ import type {
   Consistency,
   NodeEvent,
   NodeRequest,
+  NodeServices,
   RequestResult,
 } from '../../../src/core/node/contract.ts';
 import { FoundDirectory } from '../../../src/core/node/directory.ts';
@@ -54,6 +56,10 @@ export class Process {
   readonly address: string;
   /** Second address of the process. */
   alias: string | undefined;
+  /** The host from which the process dials, if it is behind NAT. It then accepts no connections. */
+  natHost: string | undefined;
+  /** Changes what the process's server answers. */
+  services: (node: NodeServices) => NodeServices = (node) => node;
   disk: SimulatedDisk;
   clock: ProcessClock;
   node: Node | undefined;
@@ -129,7 +135,10 @@ export class Cluster {
     process.clock = new ProcessClock(this.scheduler, 1, () => process.wallOffsetMs);
     process.store = new FakeStore();
     const { clock, address } = process;
-    const network = this.network.at(address);
+    const network: Network = {
+      listen: this.network.at(address).listen,
+      dial: (to, timeoutMs) => this.network.at(process.natHost ?? address).dial(to, timeoutMs),
+    };
     const [machineEnd, machine] = simulatedPorts<FromMachine, ToMachine>(
       clock,
       this.random,
@@ -206,7 +215,7 @@ export class Cluster {
       if (clock.alive) process.events.push(event);
     });
     const server = new Server({
-      services: node,
+      services: process.services(node),
       hash: () => ({ update: () => undefined, digest: () => new Uint8Array(32) }),
       limits: LIMITS,
       dqliteReads: 'linearizable',
@@ -214,6 +223,7 @@ export class Cluster {
       clock,
       acceptRaft: (connection, peer, from, rest) => node.acceptRaft(connection, peer, from, rest),
     });
+    if (process.natHost !== undefined) return node;
     if (this.answersAsC.has(id)) {
       const isSilent = this.silentAsC.has(id);
       await this.until(
@@ -243,7 +253,7 @@ export class Cluster {
   async crash(id: NodeId): Promise<void> {
     const process = this.process(id);
     process.clock.kill();
-    this.network.kill(process.address);
+    this.network.kill(process.natHost ?? process.address);
     process.disk.crash();
     process.node = undefined;
     await this.run(1);

@@ -1,6 +1,4 @@
-import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { createConnection, createServer, type Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import type { QuorateNode } from '../../../dist/index.js';
 import { eventually, freePort } from './processes.ts';
@@ -24,41 +22,4 @@ export async function untilForwarding(replica: QuorateNode, reason: string): Pro
     if (report?.state === 'forwarding' && report.reason.includes(reason)) return true;
     throw new Error(JSON.stringify(report));
   });
-}
-
-/** Stands before a replica's port. While it blocks, the replica reaches the members, but gets no log from them. */
-export class Firewall {
-  /** The options of the replica behind it. */
-  readonly place: { readonly address: string; readonly bind: string };
-  readonly #port: number;
-  readonly #target: number;
-  readonly #sockets = new Set<Socket>();
-  readonly #server = createServer({ noDelay: true }, (socket) => this.#relay(socket));
-
-  private constructor(port: number, target: number) {
-    this.#port = port;
-    this.#target = target;
-    this.place = { address: `127.0.0.1:${port}`, bind: `127.0.0.1:${target}` };
-  }
-
-  static async blocking(): Promise<Firewall> {
-    return new Firewall(await freePort(), await freePort());
-  }
-
-  async allow(): Promise<void> {
-    await once(this.#server.listen(this.#port, '127.0.0.1'), 'listening');
-  }
-
-  block(): void {
-    this.#server.close();
-    for (const socket of this.#sockets) socket.destroy();
-    this.#sockets.clear();
-  }
-
-  #relay(outer: Socket): void {
-    const inner = createConnection({ host: '127.0.0.1', port: this.#target, noDelay: true });
-    this.#sockets.add(outer).add(inner);
-    outer.on('error', () => inner.destroy()).pipe(inner);
-    inner.on('error', () => outer.destroy()).pipe(outer);
-  }
 }

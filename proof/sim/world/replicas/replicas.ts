@@ -36,6 +36,8 @@ export class Replicas {
       // A real replica waits for no sync.
       diskLatencyMs: { min: 0.05, max: 0.2 },
       isReticent: () => false,
+      dialsReplicas: () => false,
+      acceptsNodes: profile.replicas?.hasDiallingMembers === true,
       formats: new LogFormats(
         world.stream('replica log formats'),
         { ...profile, formats },

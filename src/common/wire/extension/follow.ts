@@ -13,6 +13,9 @@ export const FOLLOW_REQUEST = {
 };
 export type FollowRequest = Values<typeof FOLLOW_REQUEST>;
 
+/** The address in a Connect with which a replica offers the connection to its leader. Only with `OFFERED_CONNECTIONS`. */
+export const NO_ADDRESS = '';
+
 export const FOLLOW_RESPONSE = {
   isLeader: flag(8),
   term: TERM,

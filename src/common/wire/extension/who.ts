@@ -42,6 +42,9 @@ export const SERVES_REPLICAS = 4096n;
 /** Set beside `ABILITIES` by a replica. */
 export const IS_REPLICA = 8192n;
 
+/** Set beside `ABILITIES` by a replica that offers connections to its leader, and by a member that takes them. */
+export const OFFERED_CONNECTIONS = 16384n;
+
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning.

@@ -6,6 +6,7 @@ import {
   FROM_DQLITE,
   IS_REPLICA,
   isDelta,
+  OFFERED_CONNECTIONS,
   READS_FORMAT_2,
   SERVES_REPLICAS,
   stampCommitTime,
@@ -59,7 +60,8 @@ export class LogFormat {
     const { raftLogFormat = this.#isFromDqlite ? 1 : 2 } = this.#node.options;
     const origin = this.#isFromDqlite ? FROM_DQLITE : 0n;
     const kind = this.#node.options.replicaOf === undefined ? SERVES_REPLICAS : IS_REPLICA;
-    return ABILITIES | kind | origin | (raftLogFormat === 2 ? ALLOWS_FORMAT_2 : 0n);
+    const format = raftLogFormat === 2 ? ALLOWS_FORMAT_2 : 0n;
+    return ABILITIES | OFFERED_CONNECTIONS | kind | origin | format;
   }
 
   /** On a leader that writes commit times: how far the newest one is ahead of its clock; undefined = it is not. */

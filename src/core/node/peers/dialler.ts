@@ -7,6 +7,9 @@ import { greet, probeTarget } from './probe.ts';
 export interface DiallingNode extends AskingNode {
   readonly cluster: ClusterName;
   readonly otherMembers: OtherMembers;
+  readonly subscribers: AskingNode['subscribers'] & {
+    offersOf(id: NodeId): { take(timeoutMs: number): Promise<Connection> } | undefined;
+  };
 }
 
 /**
@@ -24,11 +27,15 @@ export class PeerDialler {
 
   /**
    * Opens a connection to the node `id`. If another node answers at its address, tries the other members' addresses,
-   * since two members may have swapped addresses. Rejects if the node is not found (M20).
+   * since two members may have swapped addresses. Rejects if the node is not found (M20). A replica is not dialled, but
+   * offers its connections.
    */
   async open(id: NodeId, address: string): Promise<Connection> {
-    // The address of a replica that has gone is soon given to something else.
-    const mustAnswer = this.#node.raft.subscriber(id) !== undefined;
+    const { subscribers, timers, raft } = this.#node;
+    const offers = subscribers.offersOf(id);
+    if (offers !== undefined) return this.#introduce(await offers.take(timers.electionTimeoutMs));
+    // A replica of 0.6.0 offers none. Once it has gone, its address is soon given to something else.
+    const mustAnswer = raft.subscriber(id) !== undefined;
     const { found, connection } = await this.#greet(id, address, mustAnswer);
     if (found === id) return this.#introduce(connection);
     if (found === undefined) {

@@ -13,6 +13,9 @@ const ASK_MS = 3 * STEP_MS;
 
 interface ListeningNode extends NodeContext {
   readonly oldCopyCheck: { readonly question: WhoRequest };
+  readonly subscribers: {
+    offersOf(id: NodeId): { readonly offeredAt: number; closeUnused(): void } | undefined;
+  };
 }
 
 /** Called on the leader: waits for a sign of life from a member or replica, and returns true if none comes in time. */
@@ -32,7 +35,12 @@ export async function staysSilent(node: ListeningNode, id: NodeId): Promise<bool
     if (member === undefined || !node.isLeader) return false;
     const heardAt = (subscriber ?? node.raft.followers.find((each) => each.id === id))?.heardAt;
     if (hasAnswered || (heardAt !== undefined && heardAt >= since)) return false;
+    const offers = node.subscribers.offersOf(id);
+    if (offers !== undefined && offers.offeredAt >= since) return false;
     if (waitedMs >= limitMs) return true;
-    if (waitedMs === ASK_MS) void ask(member.address);
+    if (waitedMs !== ASK_MS) continue;
+    // A replica cannot be dialled, but shows that it is alive by offering another connection.
+    if (offers === undefined) void ask(member.address);
+    else offers.closeUnused();
   }
 }

@@ -147,6 +147,7 @@ beforeEach(() => {
       return members;
     },
     raft: { subscriber: () => undefined },
+    subscribers: { offersOf: () => undefined },
     isMember: (id: NodeId) => members.some((each) => each.id === id),
     get stopping() {
       return stopping;

@@ -1,9 +1,21 @@
-import { type LogIndex, type NodeId, sameAddress } from '../../../common/base/index.ts';
+import {
+  type Connection,
+  hangUp,
+  type LogIndex,
+  type NodeId,
+  sameAddress,
+} from '../../../common/base/index.ts';
 import type { ReplicaLag } from '../../../common/metrics/index.ts';
-import { ABILITIES, type FollowRequest, type FollowResponse } from '../../../common/wire/index.ts';
+import {
+  ABILITIES,
+  type FollowRequest,
+  type FollowResponse,
+  OFFERED_CONNECTIONS,
+} from '../../../common/wire/index.ts';
 import type { DiallingNode } from '../peers/dialler.ts';
 import { lagBehind } from '../peers/lag.ts';
 import { REPLICA_LIMITS, WAITS_FOR_TURN } from './limits.ts';
+import { OfferedConnections } from './offered-connections.ts';
 
 interface FeedingNode extends DiallingNode {
   readonly snapshots: { abortSending(to: NodeId): void };
@@ -15,6 +27,8 @@ interface Admission extends FollowRequest {
   readonly at: number;
   /** The replica counts as copying until it has this entry; 0 = it has needed no copy. */
   readonly copiesUpTo: LogIndex | 0;
+  /** Missing for a replica of 0.6.0, which is dialled at its address. */
+  readonly offers: OfferedConnections | undefined;
   hasHadSnapshot: boolean;
 }
 
@@ -29,6 +43,21 @@ export class Subscribers {
 
   abilitiesOf(id: NodeId): bigint | undefined {
     return this.#admitted.get(id)?.abilities;
+  }
+
+  offersOf(id: NodeId): OfferedConnections | undefined {
+    return this.#admitted.get(id)?.offers;
+  }
+
+  /** Takes over a connection that a replica has opened for this leader's messages. */
+  offered(id: NodeId, connection: Connection): void {
+    const offers = this.offersOf(id);
+    if (offers === undefined) hangUp(connection);
+    else offers.add(connection);
+  }
+
+  stop(): void {
+    for (const { offers } of this.#admitted.values()) offers?.close();
   }
 
   answer(question: FollowRequest): FollowResponse {
@@ -50,11 +79,11 @@ export class Subscribers {
   /** Returns why the replica gets no log; '' = it does. */
   #admit(question: FollowRequest): string {
     const { raft, consensus, options } = this.#node;
-    const { id, address, commit } = question;
+    const { id, address, commit, abilities } = question;
     const objection = this.#objection(question);
     if (objection !== undefined) return objection;
-    for (const earlier of this.#admitted.values())
-      if (sameAddress(earlier.address, address)) this.#forget(earlier.id);
+    const isDialled = (abilities & OFFERED_CONNECTIONS) === 0n;
+    if (isDialled) this.#forgetDialledAt(address);
     const { replicas, copies } = REPLICA_LIMITS;
     if (this.#admitted.size >= replicas)
       return `the leader already has ${replicas} replicas, which is the limit`;
@@ -65,11 +94,19 @@ export class Subscribers {
       ...question,
       at: options.clock.now(),
       copiesUpTo: needsCopy ? raft.log.lastIndex : 0,
+      offers: isDialled ? undefined : new OfferedConnections(options.clock),
       hasHadSnapshot: false,
     });
     options.logger('info', 'a replica has subscribed to the log', { id, address });
     consensus.step({ kind: 'subscribed', peer: { id, address } });
     return '';
+  }
+
+  /** Only one replica can be dialled at an address. The others may share theirs, as they do behind different NATs. */
+  #forgetDialledAt(address: string): void {
+    for (const earlier of this.#admitted.values())
+      if (earlier.offers === undefined && sameAddress(earlier.address, address))
+        this.#forget(earlier.id);
   }
 
   #objection({ id, address, cluster, abilities }: FollowRequest): string | undefined {
@@ -151,8 +188,11 @@ export class Subscribers {
 
   #forget(id: NodeId, message?: string): void {
     const { consensus, snapshots, streams, transport, options } = this.#node;
-    const address = this.#admitted.get(id)?.address;
-    if (!this.#admitted.delete(id)) return;
+    const admission = this.#admitted.get(id);
+    if (admission === undefined) return;
+    const { address, offers } = admission;
+    this.#admitted.delete(id);
+    offers?.close();
     if (message !== undefined) options.logger('info', message, { id, address });
     consensus.step({ kind: 'unsubscribed', peer: id });
     snapshots.abortSending(id);

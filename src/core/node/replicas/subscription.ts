@@ -5,6 +5,7 @@ import {
   EXTENSION_VERSION,
   encodeExtensionRequest,
   type FollowResponse,
+  OFFERED_CONNECTIONS,
   SERVES_REPLICAS,
   type WhoResponse,
 } from '../../../common/wire/index.ts';
@@ -13,6 +14,7 @@ import type { LeaderHint } from '../contract.ts';
 import type { DiallingNode } from '../peers/dialler.ts';
 import { askNode, probeTarget } from '../peers/probe.ts';
 import type { Replica } from '../replica.ts';
+import { ConnectionOffer, type OfferingNode } from './connection-offer.ts';
 import { LeaderSearch } from './leader-search.ts';
 import { REPLICA_LIMITS, WAITS_FOR_TURN } from './limits.ts';
 
@@ -24,6 +26,8 @@ const SEARCH_PAUSE_MS_MAX = 1_000;
 const PATIENCE_MS = 5_000;
 /** With a long election timeout, an election or the three questions to a leader may take longer than that. */
 const PATIENCE_TIMEOUTS = 3;
+/** The connections to a leader that answers, but whose log has not arrived for this many election timeouts, count as dead. */
+const DEAD_TIMEOUTS = 2;
 const NEVER = Number.NEGATIVE_INFINITY;
 
 const RESTART = 'Restart this replica, so that it copies the data again';
@@ -31,9 +35,12 @@ const TOO_SLOW =
   'the cluster writes faster than this replica copies, so it tries again only once a minute. Give it a faster CPU, disk or network';
 const NO_SPACE = 'its directory has too little free space for the data. Give it a larger disk';
 const DISK_STALLED = 'its disk does not respond. Check the device, or replace this replica';
+const LOG_MISSING =
+  'the leader has accepted this replica, but its log does not arrive. Check the network between them';
 
-interface FollowingNode extends DiallingNode {
+interface FollowingNode extends DiallingNode, Pick<OfferingNode, 'streams' | 'transport'> {
   readonly replica: Replica;
+  readonly reads: { readonly link: { fail(): void } };
   readonly health: { readonly isDiskStalled: boolean; spareReachedLeader(): void };
   readonly snapshots: { readonly installsWithoutSpace: number };
 }
@@ -60,6 +67,7 @@ export class Subscription {
   readonly #startedAt: number;
   /** The leader that was last asked for its log. */
   #asked: WhoResponse | undefined;
+  #offer: ConnectionOffer | undefined;
   #contact: Contact | undefined;
   #answer: FollowResponse | undefined;
   #searchedAt = NEVER;
@@ -108,6 +116,7 @@ export class Subscription {
     const isFed = options.clock.now() - raft.leaderHeardAt < SILENT_HEARTBEATS * this.#heartbeatMs;
     if (isFed) this.#contact = undefined;
     else this.#searchIfDue();
+    if (isFed && this.#node.leader !== undefined) this.#offerTo(this.#node.leader);
     this.#judgeData(isFed);
     this.#logChange();
     // The leader still gets answers, and so would let this replica keep its turn to copy for good.
@@ -117,6 +126,7 @@ export class Subscription {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#withdrawOffer();
   }
 
   /** Tells the leader, so that it need not wait for silence. Never rejects. */
@@ -127,6 +137,41 @@ export class Subscription {
 
   async #unsubscribe(): Promise<void> {
     if (this.#asked !== undefined) await this.#follow(this.#asked.address, true);
+  }
+
+  /** False for a leader of 0.6.0, which dials the replica instead. */
+  #takesOffers({ id }: LeaderHint): boolean {
+    const asked = this.#asked;
+    if (asked?.id === id) return (asked.abilities & OFFERED_CONNECTIONS) !== 0n;
+    return this.#node.otherMembers.can(id, OFFERED_CONNECTIONS);
+  }
+
+  #offerTo(leader: LeaderHint): void {
+    if (this.#timer === undefined || !this.#takesOffers(leader)) return;
+    const before = this.#offer?.leader;
+    if (before?.id !== leader.id || before.address !== leader.address) this.#withdrawOffer();
+    this.#offer ??= new ConnectionOffer(this.#node, leader);
+    this.#offer.renew();
+  }
+
+  #withdrawOffer(): void {
+    this.#offer?.withdraw();
+    this.#offer = undefined;
+  }
+
+  /**
+   * Call this when the leader has just answered on a new connection. If the older ones are silent, they are dead, as after
+   * a change of this host's IP address. TCP may take minutes to report that, so both sides are made to close them.
+   */
+  async #closeDeadConnections({ id, address }: LeaderHint): Promise<void> {
+    const { options, raft, reads, streams, timers } = this.#node;
+    if (this.#offer?.leader.id !== id) return;
+    const silentMs = options.clock.now() - Math.max(raft.leaderHeardAt, this.#offer.madeAt);
+    if (silentMs < DEAD_TIMEOUTS * timers.electionTimeoutMs + this.#heartbeatMs) return;
+    if ((await this.#follow(address, true)) === undefined) return;
+    this.#withdrawOffer();
+    streams.end(id);
+    reads.link.fail();
   }
 
   /** Returns for how long no leader has sent or answered anything. */
@@ -184,7 +229,9 @@ export class Subscription {
     const at = options.clock.now();
     const before = this.#contact?.leader.id === leader.id ? this.#contact : undefined;
     const since = refusal === '' ? (before?.since ?? at) : at;
-    const unreached = `the leader cannot connect to ${options.address}. Check that address, firewalls, and the names in this replica's certificate`;
+    const unreached = this.#takesOffers(leader)
+      ? LOG_MISSING
+      : `the leader runs 0.6.0, and cannot connect to ${options.address}. Upgrade the members, or check that address, firewalls, and the names in this replica's certificate`;
     this.#contact = { leader, at, since, obstacle: at - since > PATIENCE_MS ? unreached : refusal };
     health.spareReachedLeader();
   }
@@ -218,6 +265,7 @@ export class Subscription {
   async #askForLog(who: WhoResponse): Promise<string | undefined> {
     const { term, commit } = this.#node.raft;
     this.#asked = who;
+    await this.#closeDeadConnections(who);
     const answer = await this.#follow(who.address, false);
     if (answer?.isLeader !== true) return undefined;
     // A leader has all that was committed, and leads in its term only until it restarts. Otherwise the members have
@@ -226,6 +274,8 @@ export class Subscription {
     if (isTermRepeated || (answer.term >= term && answer.lastIndex < commit))
       throw new Error(`the members were reverted to an earlier state. ${RESTART}`);
     this.#answer = answer;
+    if (answer.refusal === '') this.#offerTo(who);
+    else this.#withdrawOffer();
     return answer.refusal;
   }
 
