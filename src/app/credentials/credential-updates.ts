@@ -64,10 +64,10 @@ export class CredentialUpdates {
 
   async #checkWithPeers(current: Credentials, next: Credentials): Promise<void> {
     const { handle, servers } = this.#users;
-    const { address, members } = await handle.status();
+    const { address, members, replica } = await handle.status();
     const known = members.length > 0 ? members.map((member) => member.address) : servers;
     const peers = known.filter((peer) => !sameAddress(peer, address));
-    await checkAsMember(current, next, address, peers);
+    await checkAsMember(current, next, replica === undefined ? address : undefined, peers);
   }
 
   /** Reloads the credentials whenever their files change, and reports files that cannot be used, until `close`. */

@@ -55,6 +55,13 @@ test.each([
   await check(current, next, [await peerWith(current)]);
 });
 
+test('a replica takes a certificate without its name, but none that a client cannot use', async () => {
+  const asReplica = (next: string) =>
+    checkAsMember(new Credentials(tls('node')), new Credentials(tls(next)), undefined, ['n1:1']);
+  await asReplica('elsewhere');
+  await expect(asReplica('server-only')).rejects.toThrow('clientAuth');
+});
+
 test('a member refuses a certificate whose only DNS name cannot be shared', async () => {
   const peers = [await peerWith('member-1')];
   await expect(check('member-1', 'node', peers, 'two.example')).rejects.toThrow('add two.example');
