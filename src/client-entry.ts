@@ -50,6 +50,7 @@ export type {
   MismatchReport,
   NodeProfile,
   ProfileReport,
+  RelayCounts,
   ReplicaLag,
   ReplicaReport,
   SpaceReport,

@@ -29,6 +29,23 @@ export function nodeReadiness(
   return canQuery(status) ? { ...SERVING, unhealthy: reason } : notReady(reason);
 }
 
+/**
+ * Like `nodeReadiness`, for the instance around the node. If the node is cut off from the leader, the instance's queries
+ * may still work through another member, which `worksThroughRelay` tries.
+ */
+export async function instanceReadiness(
+  status: Parameters<typeof nodeReadiness>[0],
+  worksThroughRelay: () => Promise<boolean>,
+): Promise<Readiness> {
+  const own = nodeReadiness(status);
+  const isMember = status.memberRole !== undefined;
+  const mayBeRelayed = isMember || status.replica !== undefined;
+  if (own.state === 'serving' || !mayBeRelayed || !(await worksThroughRelay())) return own;
+  if (!isMember) return SERVING;
+  const unhealthy = `the node cannot reach the leader, so its queries go through another member (${own.reason})`;
+  return { ...SERVING, unhealthy };
+}
+
 /** Returns whether a node with the option `replica` has copied the data. Any other node is 'serving'. */
 export function copyReadiness({ replica }: Pick<StatusReport, 'replica'>): Readiness {
   if (replica === undefined || replica.state === 'current') return SERVING;

@@ -14,6 +14,7 @@ const NODE = {
   spareMissed() {},
   spareReachedLeader() {},
   spareLostLeader() {},
+  updateReport() {},
 };
 const MEMBERS = [1n, 3n].map((id) => ({ id, address: `n${id}:1`, role: 'voter' }) as const);
 const LEADER = { id: 1n, address: 'n1:1' };

@@ -34,7 +34,7 @@ export interface LeaderNoticeOptions {
   /** Is told what a spare finds out. A spare has to ask for its role, because leaders send nothing to spares. */
   readonly node: Pick<
     Node,
-    'listedAsSpare' | 'spareMissed' | 'spareReachedLeader' | 'spareLostLeader'
+    'listedAsSpare' | 'spareMissed' | 'spareReachedLeader' | 'spareLostLeader' | 'updateReport'
   >;
   /** Records where a different cluster answers, so that `quorate status` asks there too. */
   otherClusters(addresses: readonly string[] | undefined): void;
@@ -68,6 +68,7 @@ export class LeaderNotice {
     this.#leaderlessSince = isLeaderless ? (this.#leaderlessSince ?? now) : undefined;
     if (wasLeaderless && !isLeaderless) {
       node.listedAsSpare(undefined);
+      node.updateReport({ membersAtLeader: undefined });
       notice.resolved('this node is in contact with a leader again, and can serve clients');
     }
     if (now < this.#askAgainAt) return;
@@ -92,6 +93,9 @@ export class LeaderNotice {
     const isPromotionDue =
       isEarly && leader?.state !== undefined && hasRoleFor(leader.state, status);
     if (isSpare !== undefined) node.listedAsSpare(isSpare ? index : undefined, isPromotionDue);
+    // With this list, a client that reaches only the spare finds the leader.
+    if (isSpare !== undefined)
+      node.updateReport({ membersAtLeader: isSpare ? asked.members : undefined });
     // The leader's status is enough, since a spare that misses several voters may see no majority.
     if (isSpare && (canRead || leader?.state !== undefined))
       node.spareMissed(missedFollowers(asked));

@@ -1,7 +1,5 @@
 import type { Database, SchemaOptions } from '../../client/index.ts';
 import { overallReadiness, type QuorateError, type Readiness } from '../../common/base/index.ts';
-import type { NodeStatus } from '../../core/node/index.ts';
-import { nodeReadiness } from '../../health/index.ts';
 import type { RunningSchema } from '../../migrations/index.ts';
 
 /** A database that the application has opened with the option `schema`, which lists the migrations that it needs. */
@@ -24,8 +22,9 @@ export class InstanceReadiness {
     this.#schemas = [...others, opened];
   }
 
-  of(status: NodeStatus): Readiness {
-    return overallReadiness([nodeReadiness(status), this.application]);
+  /** Returns the readiness of the instance, given that of its node. */
+  of(node: Readiness): Readiness {
+    return overallReadiness([node, this.application]);
   }
 
   get application(): Readiness {

@@ -12,8 +12,8 @@ export function withOwnServer(
 ): Network {
   return {
     listen: (address, accepted) => network.listen(address, accepted),
-    dial: async (address, timeoutMs) => {
-      if (!sameAddress(address, ownAddress)) return await network.dial(address, timeoutMs);
+    dial: async (address, timeoutMs, signal) => {
+      if (!sameAddress(address, ownAddress)) return await network.dial(address, timeoutMs, signal);
       const [own, other] = localPipe();
       accept(other);
       return own;

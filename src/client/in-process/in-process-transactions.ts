@@ -41,6 +41,8 @@ export class InProcessTransactions implements Borrower {
   /** Opens a stream (an SQLite connection at the leader). If possible, its write transactions run on this thread. */
   openStream(endpoint: Endpoint, options: StreamOptions): LinkStream {
     if (options.readOnly || endpoint.protocol !== 'extension') return endpoint.openStream(options);
+    // The node of a relayed client gets no log, so the transaction would wait for it in vain, with the write lock.
+    if (endpoint.relay !== undefined) return endpoint.openStream(options);
     const openBorrowing = (): BorrowingStream =>
       new BorrowingStream(this, endpoint.openStream(options), options);
     if (options.pipelined !== true) return openBorrowing();

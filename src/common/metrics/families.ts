@@ -21,6 +21,7 @@ export function nodeMetrics(measured: NodeMeasurements): Metrics {
     ofRaft,
     ofHealth,
     ofReplicas,
+    ofRelays,
     ofRequests,
     ofConcurrent,
     ofLog,
@@ -188,6 +189,19 @@ function ofReplicas({ raft }: NodeMeasurements): Metrics {
     quorate_replica_slow: [
       '1 if a replica gets no read lease, because it would delay writes. Reported by the leader only.',
       worstByAddress(({ state }) => (state === 'slow' ? 1 : 0)),
+    ],
+  };
+}
+
+function ofRelays({ relays }: NodeMeasurements): Metrics {
+  return {
+    quorate_relay_connections: [
+      'Number of client connections that this node relays to another member, which the clients cannot reach.',
+      relays?.passedOn ?? 0,
+    ],
+    quorate_relayed_clients: [
+      'Number of client connections that reach this node through another one.',
+      relays?.served ?? 0,
     ],
   };
 }

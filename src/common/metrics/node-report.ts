@@ -20,6 +20,7 @@ export interface NodeReport
     | 'log'
     | 'backup'
     | 'commitAheadMs'
+    | 'relays'
     | 'requests'
     | 'timerDelay'
     | 'databases'

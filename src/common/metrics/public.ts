@@ -39,6 +39,8 @@ export interface NodeMeasurements {
   readonly backup?: BackupReport | undefined;
   /** On the leader: how far the commit time of new writes is ahead of its clock; missing if it is not. */
   readonly commitAheadMs?: number | undefined;
+  /** Relayed connections of clients; missing if there has been none. */
+  readonly relays?: RelayCounts | undefined;
   readonly requests: RequestMeasurements;
   /** Delays of timers on the consensus thread: how long the thread was busy or was waiting for a CPU. */
   readonly timerDelay: LatencyHistogram;
@@ -73,6 +75,18 @@ export interface ProgramReport {
   readonly archive?: ArchiveReport | undefined;
   /** Whether the databases for which the application declares a schema are ready; undefined if it declares none. */
   readonly readiness?: Readiness | undefined;
+  /** The connections of clients that reach one member through another; undefined if there has been none. */
+  readonly relays?: RelayCounts | undefined;
+  /** On a spare, whose own `members` are missing or outdated: the members that the leader has last listed. */
+  readonly membersAtLeader?: readonly Member[] | undefined;
+}
+
+/** The relayed connections of clients that are open at a node. */
+export interface RelayCounts {
+  /** Connections that this node relays to another member. */
+  readonly passedOn: number;
+  /** Connections that another node relays to this one. */
+  readonly served: number;
 }
 
 /** The fields of a node's status that `node.status()` and `cluster.status(address)` have in common. */

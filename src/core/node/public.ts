@@ -2,7 +2,7 @@
 import type { HealthEvidence, LogIndex, NodeId } from '../../common/base/public.ts';
 import type { CommonNodeStatus } from '../../common/metrics/public.ts';
 
-export type { LeaderHint, ProgramReport } from '../../common/metrics/public.ts';
+export type { LeaderHint, ProgramReport, RelayCounts } from '../../common/metrics/public.ts';
 
 /** State of the node in this process, from `node.status()`. */
 export interface NodeStatus extends CommonNodeStatus {

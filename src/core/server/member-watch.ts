@@ -10,7 +10,7 @@ const POLL_MS = 10;
 
 const WENT_SILENT = failure(
   'CONNECTION_LOST',
-  "this instance's node had stopped answering the leader, which therefore rolled back the instance's transactions",
+  "this instance's node or relay had stopped answering the leader, which therefore rolled back the instance's transactions",
   { retryable: true, outcome: 'rolled-back' },
 );
 
@@ -18,7 +18,8 @@ type WatchContext = SessionContext & { readonly clock: Clock };
 
 /**
  * Ends the connection of a client whose host has gone silent, so that it loses the write lock and its places in the
- * write queue. Its member's node tells a dead host from a busy application, since the node has a thread of its own.
+ * write queue. Its member's node tells a dead host from a busy application, since the node has a thread of its own. A
+ * relayed client is as good as dead when its relay is silent, so the relay is watched in the same way.
  */
 export class MemberWatch {
   readonly #context: WatchContext;

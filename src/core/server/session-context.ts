@@ -4,9 +4,11 @@ import {
   type Limits,
   type Logger,
   logIndex,
+  type Network,
   type RequestFailure,
 } from '../../common/base/index.ts';
-import type { Caller, NodeRequest, NodeServices } from '../node/index.ts';
+import type { RelayRequest } from '../../common/wire/index.ts';
+import type { Caller, NodeRequest, NodeServices, RelayCounts } from '../node/index.ts';
 
 /** The function that frees what was taken of a share, or why it did not fit. */
 export type ShareEntry = (() => void) | RequestFailure;
@@ -35,6 +37,18 @@ export interface SessionOutput {
   readonly usesExtension: boolean;
   /** Closes the session. The connection ends when everything was written. `reason` goes to the log only; '' = none. */
   end(reason: string): void;
+  /** Closes the session, and leaves the connection to a request about a relay. Throws DecodeError if that is out of place. */
+  turnToRelay(request: RelayRequest): void;
+}
+
+/** What a node needs to take part in relays. */
+export interface RelayOptions {
+  /** Dials the other members. */
+  readonly network: Pick<Network, 'dial'>;
+  /** Whether the node's listener accepts clients without a certificate. A relay is no way around that. */
+  readonly acceptsAnonymous: boolean;
+  /** Called when a relayed connection has opened or ended, for the node's status. */
+  counted(relays: RelayCounts): void;
 }
 
 /** What all sessions of a server share. */
@@ -46,6 +60,8 @@ export interface SessionContext {
   /** Consistency level of reads in dqlite's own protocol, whose requests do not carry one. */
   readonly dqliteReads: 'linearizable' | 'lease';
   readonly logger: Logger;
+  /** Without this the node takes no part in relays, and does not announce them. */
+  readonly relays?: RelayOptions | undefined;
 }
 
 /** Builds a request without staleness or time limits. Avoids object spread, which took 20% of a short read's time. */

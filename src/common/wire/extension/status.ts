@@ -27,6 +27,8 @@ const id: Shape<NodeId> = (value, name) => {
   return BigInt(typeof value === 'string' && /^\d{1,20}$/.test(value) ? value : count(value, name));
 };
 
+const MEMBERS = listOf(objectOf({ id, address: text(), role: oneOf(...ROLES) }));
+
 const PROFILE = objectOf({
   version: text(),
   startedAt: count,
@@ -91,7 +93,8 @@ export const STATUS_FIELDS = {
   memberRole: optional(oneOf(...ROLES)),
   term: (value: unknown, name: string) => term(count(value, name)),
   leader: optional(objectOf({ id, address: text() })),
-  members: listOf(objectOf({ id, address: text(), role: oneOf(...ROLES) })),
+  members: MEMBERS,
+  membersAtLeader: optional(MEMBERS),
   lastIndex: index,
   stored: index,
   commit: index,
@@ -180,6 +183,7 @@ export const STATUS_FIELDS = {
   bootstrap: optional(
     objectOf({ peers: listOf(text()), founder: optional(id), held: optional(text()) }),
   ),
+  relays: optional(objectOf({ passedOn: count, served: count })),
   otherClusters: optional(listOf(text())),
   profile: optional(PROFILE),
 };

@@ -17,6 +17,7 @@ export function visibleStatus(status: NodeStatus, rights: Rights): NodeStatus {
     term: status.term,
     leader: status.leader,
     members: status.members,
+    membersAtLeader: status.membersAtLeader,
     lastIndex: status.lastIndex,
     stored: status.stored,
     commit: status.commit,

@@ -1,0 +1,61 @@
+import { sameAddress, setNewest } from '../../../common/base/index.ts';
+import { ExtensionLink } from '../extension-link.ts';
+import type { Link } from '../link.ts';
+
+const MET_MAX = 64;
+
+/** What the last direct connection to an address has shown of the node there. */
+interface Met {
+  readonly canRelay: boolean;
+  /** The node has another address of its own, as behind a forwarded port or a load balancer. */
+  readonly isForwarded: boolean;
+}
+
+/** Knows which nodes a client can ask for a relay. */
+export class RelayChoice {
+  readonly #configured: readonly string[];
+  readonly #linkTo: (address: string) => Link | undefined;
+  readonly #met = new Map<string, Met>();
+
+  /** `configured` are the servers that the user has named. `linkTo` returns the open connection to an address. */
+  constructor(configured: readonly string[], linkTo: (address: string) => Link | undefined) {
+    this.#configured = configured;
+    this.#linkTo = linkTo;
+  }
+
+  /** Call this with each new direct connection to another host. */
+  met(link: Link): void {
+    const canRelay = link instanceof ExtensionLink && link.canRelay;
+    const isForwarded = canRelay && !sameAddress(link.nodeAddress, link.address);
+    setNewest(this.#met, link.address, { canRelay, isForwarded }, MET_MAX);
+  }
+
+  /** Whether the next connection to this address may reach another node than the last one. */
+  isForwarded(address: string): boolean {
+    return this.#met.get(address)?.isForwarded === true;
+  }
+
+  /** Returns the addresses at which to ask for a relay to a member, the most promising first. */
+  relaysTo(member: string, avoid: string | undefined, hasDirectFailed: boolean): readonly string[] {
+    const able = [...this.#met].filter(([, { canRelay }]) => canRelay).map(([address]) => address);
+    // A server that is merely slow to accept must not cause handshakes at all the others.
+    const isUrgent = hasDirectFailed || !this.#configured.includes(member);
+    const triesUnknown = isUrgent && (able.length > 0 || this.#met.size === 0);
+    const unknown = triesUnknown ? this.#configured.filter((each) => !this.#met.has(each)) : [];
+    const answering = able.filter((each) => this.#answers(each));
+    return [...new Set([...answering, ...unknown, ...able])].filter(
+      (each) => this.isForwarded(each) || (!sameAddress(each, member) && each !== avoid),
+    );
+  }
+
+  #answers(address: string): boolean {
+    const link = this.#linkTo(address);
+    return link instanceof ExtensionLink && link.relay === undefined && !link.isStalled;
+  }
+
+  /** Returns why the nodes that have answered are no relays; '' if one is, or none has answered. */
+  whyNone(): string {
+    if (this.#met.size === 0 || [...this.#met.values()].some(({ canRelay }) => canRelay)) return '';
+    return 'the nodes that it reaches cannot relay connections, because they run C dqlite or a release of Quorate up to 0.6.0';
+  }
+}
