@@ -5,6 +5,7 @@ import { OnlineRun } from './online/online-run.ts';
 import { type PlannedFault, planFaults } from './profile/fault-plan.ts';
 import { drawProfile, isFaultless, type Profile, type ProfileName } from './profile/profile.ts';
 import { NO_REDUCTION, type Reduction, reduceProfile } from './profile/reduction.ts';
+import { drawRelayPlan } from './profile/relay-plan.ts';
 import { drawReplicaPlan } from './profile/replica-plan.ts';
 import { runTrial } from './signals/run-trial.ts';
 import { SwarmRun } from './swarm/swarm-run.ts';
@@ -71,6 +72,8 @@ export interface RunReport {
   /** The thresholds behind which the run has taken another path. */
   readonly crossed: readonly ThresholdName[];
   readonly replicas: ReplicaCounts;
+  /** Number of connections that nodes have opened as relays. */
+  readonly relayed: number;
   /** Equal for equal seeds. */
   readonly traceHash: string;
 }
@@ -108,7 +111,8 @@ export function planSeed(
   const { seed, hours, profileName } = options;
   const drawn = drawProfile(streamOf(seed, 'profile'), profileName);
   const replicas = drawReplicaPlan(seed, streamOf(seed, 'replicas'));
-  const profile = { ...drawn, replicas, ...options.profile };
+  const relays = drawRelayPlan(seed, streamOf(seed, 'relay plan'));
+  const profile = { ...drawn, replicas, relays, ...options.profile };
   const { faultWeights, faultEveryMs } = profile;
   const random = streamOf(seed, 'faults');
   return { profile, faults: planFaults(random, faultWeights, faultEveryMs, hours * HOUR_MS) };
@@ -180,6 +184,7 @@ class Run {
     );
     faults.start();
     world.replicas.beginFaults();
+    world.relayFaults.begin();
     this.#options.sabotage?.(world, world.mix.history).catch((error: unknown) => world.fail(error));
     if (profile.churnEveryMs > 0) churn.start(profile.churnEveryMs);
     const beyondAtlas = profile.beyondAtlas ? new BeyondAtlas(world) : undefined;
@@ -193,6 +198,7 @@ class Run {
     else await world.drive(runTrial(world, profile.trial), TRIAL_MS, 'the trial to end');
     world.note('faults end');
     this.#areFaultsOver = true;
+    world.relayFaults.end();
     const calmDown = async (): Promise<void> => {
       await Promise.all([faults.end(), world.replicas.endFaults()]);
       await this.#secondCluster?.end();
@@ -331,6 +337,7 @@ class Run {
       undecided,
       crossed: crossedThresholds(),
       replicas: this.#world.replicas.counts,
+      relayed: this.#world.relayFaults.connections,
       traceHash: trace.toString(),
     };
   }

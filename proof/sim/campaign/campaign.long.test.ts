@@ -13,6 +13,7 @@ function report(seed: number, simulatedMs: number, faults: number, acknowledged:
     reads: 0,
     undecided: 1,
     replicas: { starts: 0, leasedReads: 0 },
+    relayed: 0,
     crossed: seed === 1 ? [] : (['drafts'] as const),
     traceHash: 'h',
   };

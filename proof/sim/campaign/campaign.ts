@@ -78,6 +78,7 @@ export class Campaign {
       `${useful.length} of ${reports.length} with at least 30 s, 1 fault and 50 acknowledged writes`,
       `${undecided} histories without a verdict: the search for an order took too long`,
       ...this.#replicas(),
+      ...this.#relays(),
       'seeds that crossed each threshold:',
       ...THRESHOLD_NAMES.map(
         (name) => `  ${name} ${reports.filter(({ crossed }) => crossed.includes(name)).length}`,
@@ -93,6 +94,12 @@ export class Campaign {
     return [
       `${counts.length} seeds started ${starts} replicas, which answered ${reads} reads under a lease`,
     ];
+  }
+
+  #relays(): string[] {
+    const counts = this.#reports.map(({ relayed }) => relayed).filter((count) => count > 0);
+    if (counts.length === 0) return [];
+    return [`${counts.length} seeds relayed connections: ${spread(counts)}`];
   }
 
   #hours(): string {

@@ -4,6 +4,7 @@ import { CALM_NETWORK, type NetworkFaults } from '../twins/network.ts';
 import type { PortDelays } from '../twins/ports.ts';
 import { NO_SLOW_STATEMENTS, type SlowStatements } from '../twins/statement-times.ts';
 import { drawWeights, FAULT_KINDS, type FaultKind, type FaultWeights } from './fault-plan.ts';
+import type { RelayPlan } from './relay-plan.ts';
 import type { ReplicaPlan } from './replica-plan.ts';
 import { drawSwarm, type Swarm } from './swarm.ts';
 import { drawTrial, type Pick, type Trial } from './trial.ts';
@@ -70,6 +71,8 @@ export interface Profile {
   readonly swarm?: Swarm | undefined;
   /** Replicas that come and go beside the members. */
   readonly replicas?: ReplicaPlan | undefined;
+  /** Links of single clients that fail, and relays that die. Without it, nobody relays. */
+  readonly relays?: RelayPlan | undefined;
 }
 
 /** Whether the run has no faults at all, so that no client is ever cut off. */

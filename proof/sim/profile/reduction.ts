@@ -16,6 +16,7 @@ const PARTS = {
   'old-disks': () => ({ oldDisksEveryMs: 0 }),
   neighbours: () => ({ secondCluster: false }),
   replicas: () => ({ replicas: undefined }),
+  relays: () => ({ relays: undefined }),
   loss: ({ network }) => ({ network: { ...network, lossRate: 0 } }),
   repeats: ({ network }) => ({ network: { ...network, replayRate: 0 } }),
   resets: ({ network }) => ({ network: { ...network, resetRate: 0 } }),

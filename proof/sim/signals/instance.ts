@@ -1,7 +1,7 @@
 import { RoleManager } from '../../../src/app/index.ts';
-import { createClient, type Database } from '../../../src/client/index.ts';
+import { type Client, createClient, type Database } from '../../../src/client/index.ts';
 import { type Readiness, whyNotReady } from '../../../src/common/base/index.ts';
-import { nodeReadiness } from '../../../src/health/index.ts';
+import { instanceReadiness, nodeReadiness } from '../../../src/health/index.ts';
 import type { Trial } from '../profile/trial.ts';
 import { expectQuorateError } from '../workloads/index.ts';
 import type { SimulatedProcess, StartedNode } from '../world/process.ts';
@@ -12,12 +12,14 @@ import { PROBED_DATABASE, WRITE } from './probes.ts';
 /** Longest pause between two writes of an instance under light load. */
 const LIGHT_PAUSE_MS = 2_000;
 const DIAL_MS = 1_000;
+const RELAY_PROBE_MS = 600;
 
 /** An instance of an application, put together around one life of its node as `startNode` does it. */
 export class Instance {
   readonly member: SimulatedProcess;
   readonly database: Database;
   readonly #started: StartedNode;
+  readonly #client: Client;
   #isWriting: boolean;
 
   constructor(world: World, trial: Trial, member: SimulatedProcess, started: StartedNode) {
@@ -33,7 +35,8 @@ export class Instance {
     const servers = trial.spares > 0 && member === fleet.processes[0] ? [] : fleet.addresses;
     this.member = member;
     this.#started = started;
-    this.database = createClient({
+    this.#client = createClient({
+      usesRelays: profile.relays !== undefined,
       network,
       clock,
       random,
@@ -41,7 +44,8 @@ export class Instance {
       inProcess: program,
       member: member.id,
       localServer: { address, dial: () => network.dial(address, DIAL_MS) },
-    }).database(PROBED_DATABASE);
+    });
+    this.database = this.#client.database(PROBED_DATABASE);
     if (trial.managesRoles) {
       const roles = { voters: profile.nodes, standbys: trial.standBys };
       new RoleManager(started, roles, false, servers).start();
@@ -54,7 +58,16 @@ export class Instance {
     return this.#started.clock.alive;
   }
 
-  /** The answer of `/serving`; '' = 200. */
+  /** Whether `/serving` passes, perhaps only thanks to a relay. */
+  async isServing(): Promise<boolean> {
+    const probe = (): Promise<boolean> =>
+      this.#client.cluster.worksThroughRelay({ timeoutMs: RELAY_PROBE_MS });
+    const asked = instanceReadiness(this.#started.node.status(), probe);
+    const readiness = await Promise.race([asked, this.#started.clock.killed]);
+    return readiness?.state === 'serving';
+  }
+
+  /** The answer of `/serving` without a relay; '' = 200. */
   whyNotServing(): string {
     return this.#ask().reason;
   }

@@ -91,7 +91,10 @@ export class Oracle {
     const probes = [this.#probe({ rule: 'WORKS', text: saying(health) }, health)];
     for (const instance of deployment.instances) {
       const claim = { rule: 'SERVING', text: `/serving passes on ${instance.member.address}` };
-      if (instance.whyNotServing() === '') probes.push(expectRead(instance.database, claim));
+      const read = (): Promise<void> => expectRead(instance.database, claim);
+      if (instance.whyNotServing() === '') probes.push(read());
+      else if (deployment.world.profile.relays !== undefined)
+        probes.push(instance.isServing().then((serves) => (serves ? read() : undefined)));
     }
     if (deployment.marginOf(intact) >= 0) {
       const claim = { rule: 'MAJORITY', text: 'a majority is intact and connected' };

@@ -1,5 +1,6 @@
 import type { Connection, ConnectionEvents } from '../../../src/common/base/index.ts';
 import { EXTENSION_REQUEST, encodeClientResponse } from '../../../src/common/wire/index.ts';
+import { overriding } from './overriding.ts';
 
 /** Offset of the type of the first message, after the protocol version and the length. */
 const TYPE_AT = 8 + 4;
@@ -22,11 +23,5 @@ export function likeC(connection: Connection, isSilent = false): Connection {
           connection.write(encodeClientResponse({ type: 'failure', code: 1005, message: 'no' }));
       },
     });
-  return new Proxy(connection, {
-    get: (target, name) => {
-      if (name === 'start') return start;
-      const value: unknown = Reflect.get(target, name, target);
-      return typeof value === 'function' ? value.bind(target) : value;
-    },
-  });
+  return overriding(connection, { start });
 }

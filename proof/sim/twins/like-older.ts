@@ -10,6 +10,7 @@ import {
   SERVES_REPLICAS,
 } from '../../../src/common/wire/index.ts';
 import type { NodeRequest, NodeServices, NodeSession } from '../../../src/core/node/index.ts';
+import { overriding } from './overriding.ts';
 
 /**
  * Returns the services of a node that behaves on the wire as 0.1.0 build 4 does for renames and column changes.
@@ -70,12 +71,7 @@ export function withoutDrafts(connection: Connection): Connection {
     write: (bytes) => connection.write(changed(bytes)),
     writeAll: (chunks) => connection.writeAll(chunks.map(changed)),
   };
-  return new Proxy(connection, {
-    get: (target, name) => {
-      const value: unknown = Reflect.get(own, name) ?? Reflect.get(target, name, target);
-      return typeof value === 'function' ? value.bind(target) : value;
-    },
-  });
+  return overriding(connection, own);
 }
 
 function earlierSession(session: NodeSession): NodeSession {

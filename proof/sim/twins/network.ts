@@ -96,11 +96,11 @@ export class SimulatedNetwork {
     this.faults = faults;
   }
 
-  /** Returns the network of the process at this host. */
-  at(host: string): Network {
+  /** Returns the network of the process at this host. `mayRepeat`: whether `replayRate` applies to what it dials. */
+  at(host: string, { mayRepeat = true } = {}): Network {
     return {
       listen: (address, accept) => this.#listen(host, address, accept),
-      dial: (address, timeoutMs) => this.#dial(host, address, timeoutMs),
+      dial: (address, timeoutMs) => this.#dial(host, address, timeoutMs, mayRepeat),
     };
   }
 
@@ -247,7 +247,7 @@ export class SimulatedNetwork {
     };
   }
 
-  #dial(host: string, address: string, timeoutMs: number): Promise<Connection> {
+  #dial(host: string, address: string, timeoutMs: number, mayRepeat: boolean): Promise<Connection> {
     return new Promise((resolve, reject) => {
       const fail = (message: string, code = 'ECONNREFUSED'): void =>
         reject(Object.assign(new Error(message), { code }));
@@ -262,7 +262,7 @@ export class SimulatedNetwork {
         const current = this.#listeners.get(address);
         if (current === undefined) fail(`${address} refused the connection`);
         else {
-          const link = new Link(this, host, current.host);
+          const link = new Link(this, host, current.host, mayRepeat);
           this.#links.add(link);
           current.accept(link.accepted);
           resolve(link.dialled);
@@ -292,7 +292,7 @@ class Link {
   /** Why the connection broke. An end behind a black hole learns of it only afterwards. */
   #brokenBy: string | undefined;
 
-  constructor(network: SimulatedNetwork, from: string, to: string, recorded = true) {
+  constructor(network: SimulatedNetwork, from: string, to: string, recorded: boolean) {
     this.#network = network;
     this.hosts = [from, to];
     this.dialled = new LinkEnd(network, from, to, recorded);

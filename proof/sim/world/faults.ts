@@ -201,10 +201,7 @@ export class Faults {
 
   /** Kills machines, but never so many that no majority is left. */
   #die(kind: FaultKind, member: SimulatedProcess, random: Random): string | undefined {
-    // A machine with a planned disk failure is as good as dead.
-    const running = this.#fleet.processes.filter((each) => each.running && !each.doomed);
-    if (!member.running || member.damaged || running.length - 1 < this.#fleet.processes.length / 2)
-      return undefined;
+    if (!this.#fleet.mayLose(member)) return undefined;
     const again = (): void => {
       this.#scheduler.after(around(random, this.#profile.downMs), () => {
         if (!member.running && !member.damaged) void member.start('resume');

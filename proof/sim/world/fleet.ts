@@ -25,6 +25,12 @@ export class Fleet {
     return this.#processes.find(({ node }) => node?.isLeader() === true);
   }
 
+  /** Whether a majority is left if this machine dies. One with a planned disk failure is as good as dead. */
+  mayLose(member: SimulatedProcess): boolean {
+    const running = this.#processes.filter((each) => each.running && !each.doomed);
+    return member.running && !member.damaged && running.length - 1 >= this.#processes.length / 2;
+  }
+
   isRunningAt(address: string): boolean {
     return this.#processes.some((member) => member.address === address && member.running);
   }

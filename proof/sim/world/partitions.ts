@@ -1,4 +1,5 @@
 import { type Random, randomBelow } from '../../../src/common/base/index.ts';
+import type { SimulatedNetwork } from '../twins/network.ts';
 
 /** The links that one partition cuts: ordered pairs of hosts, from and to. */
 export type Cuts = readonly (readonly [string, string])[];
@@ -49,6 +50,16 @@ export function isolate(hosts: readonly string[], host: string): Cuts {
   return hosts
     .filter((other) => other !== host)
     .flatMap((other) => [[host, other] as const, [other, host] as const]);
+}
+
+/** Cuts the links, with or without breaking their connections. Returns a function that ends this. */
+export function cutOrBlackhole(network: SimulatedNetwork, random: Random, cuts: Cuts): () => void {
+  if (random.float() < 0.5)
+    return network.blackhole((from, to) => cuts.some(([a, b]) => a === from && b === to));
+  for (const [from, to] of cuts) network.cut(from, to);
+  return () => {
+    for (const [from, to] of cuts) network.mend(from, to);
+  };
 }
 
 function pairs(hosts: readonly string[], cut: (a: number, b: number) => boolean): Cuts {

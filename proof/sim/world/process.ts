@@ -46,7 +46,7 @@ import {
   SHARED_READ_STATE_BYTES,
   SharedReadState,
 } from '../../../src/core/node/index.ts';
-import type { TokenSource } from '../../../src/core/server/index.ts';
+import type { RelayOptions, TokenSource } from '../../../src/core/server/index.ts';
 import type { Invariants } from '../invariants/invariants.ts';
 import { Witness } from '../invariants/witness.ts';
 import { routesOf } from '../twins/bottlenecks.ts';
@@ -85,6 +85,8 @@ export interface Environment {
   readonly hasWorkingClocks: boolean;
   /** Returns where the node with this address and clock looks tokens up. */
   readonly tokens: (address: string, clock: Clock) => TokenSource;
+  /** Returns how the node with this address relays; undefined = it does not. */
+  readonly relays: (address: string) => RelayOptions | undefined;
   /** Greatest error of a clock's speed, as a share. */
   readonly clockSkew: number;
   /** Returns the current error of a machine's wall clock, which jumps. */
@@ -518,6 +520,7 @@ export class SimulatedProcess {
       hash,
       limits: code.LIMITS,
       tokens: this.#environment.tokens(this.address, clock),
+      relays: isOlder ? undefined : this.#environment.relays(this.address),
       dqliteReads: this.#environment.dqliteReads,
       logger: log,
       clock,

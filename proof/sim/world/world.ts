@@ -36,6 +36,7 @@ import type { NodeCode } from './node-code.ts';
 import { OlderMembers } from './older-members.ts';
 import type { Environment, SimulatedProcess } from './process.ts';
 import { HostingProgram } from './program.ts';
+import { RelayFaults } from './relay-faults.ts';
 import { Replicas } from './replicas/replicas.ts';
 import type { ReplicaSlot } from './replicas/slot.ts';
 
@@ -96,6 +97,7 @@ export class World {
   /** Machines of another cluster at the same addresses; empty unless the run is about that. */
   readonly otherFleet: Fleet;
   readonly replicas: Replicas;
+  readonly relayFaults: RelayFaults;
   /** The workloads of all clients, with their histories. */
   readonly mix: Mix;
   /** Host of the participants in migrations, if the run has any. */
@@ -140,6 +142,7 @@ export class World {
       platform.olderCode !== undefined,
     );
     if (only === 'concurrent') scheduler.after(UPGRADE_MS, () => this.#older.upgradeOne());
+    this.relayFaults = new RelayFaults(this);
     const environment: Environment = {
       scheduler,
       network: this.network,
@@ -151,6 +154,12 @@ export class World {
       slowStatements: () => this.slowStatements,
       hasWorkingClocks: profile.swarm !== undefined,
       tokens: (address: string, clock: Clock) => this.#tokens(address, clock),
+      relays: (address: string) =>
+        profile.relays && {
+          network: this.relayFaults.networkOf(address),
+          acceptsAnonymous: false,
+          counted: () => undefined,
+        },
       clockSkew: profile.clockSkew,
       wallOffsetMs: (id: NodeId) => this.#wallOffsetMs(id),
       diskLatencyMs: profile.diskLatencyMs,
@@ -318,7 +327,10 @@ export class World {
   client(host: string, place: ClientPlace = {}): Client {
     const { servers = this.fleet.addresses, fleet = this.fleet, program, slot, token } = place;
     const network = this.clientNetwork(host, fleet);
+    // The administrators drive the run, so their links do not fail.
+    if (!host.endsWith('admin')) this.relayFaults.add(host);
     return createClient({
+      usesRelays: this.profile.relays !== undefined,
       network,
       clock: program?.clock ?? this.scheduler,
       random: this.stream(host),

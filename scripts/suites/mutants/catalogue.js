@@ -14,6 +14,7 @@ import { pipelines } from './pipelines.js';
 import { raft } from './raft.js';
 import { reads } from './reads.js';
 import { regressions } from './regressions.js';
+import { relays } from './relays.js';
 import { replicas } from './replicas.js';
 import { schema } from './schema.js';
 import { signals } from './signals.js';
@@ -42,6 +43,7 @@ export const MUTANTS = [
   ...node,
   ...reads,
   ...replicas,
+  ...relays,
   ...bootstrap,
   ...memory,
   ...pages,

@@ -5,6 +5,7 @@ import { CALM_NETWORK, SimulatedNetwork } from '../../../proof/sim/twins/network
 import { simulatedPorts } from '../../../proof/sim/twins/ports.ts';
 import { ProcessClock, Scheduler } from '../../../proof/sim/twins/scheduler.ts';
 import {
+  type Connection,
   fromUtf8,
   LIMITS,
   logIndex,
@@ -38,7 +39,7 @@ import { FoundDirectory } from '../../../src/core/node/directory.ts';
 import { Node } from '../../../src/core/node/node.ts';
 import type { NodeOptions } from '../../../src/core/node/options.ts';
 import { SlotArena } from '../../../src/core/pages/index.ts';
-import { Server } from '../../../src/core/server/index.ts';
+import { Server, type ServerOptions } from '../../../src/core/server/index.ts';
 import { FakeMachine, FakeReader, FakeStore } from './fake-machine.ts';
 
 const SQLITE = loadSqlite();
@@ -60,6 +61,11 @@ export class Process {
   natHost: string | undefined;
   /** Changes what the process's server answers. */
   services: (node: NodeServices) => NodeServices = (node) => node;
+  /** Replaces options of the process's server. */
+  serverOptions: Partial<ServerOptions> = {};
+  /** Changes the connections that its listener accepts. */
+  accepted: (connection: Connection) => Connection = (connection) => connection;
+  server: Server | undefined;
   disk: SimulatedDisk;
   clock: ProcessClock;
   node: Node | undefined;
@@ -222,17 +228,20 @@ export class Cluster {
       logger: silent,
       clock,
       acceptRaft: (connection, peer, from, rest) => node.acceptRaft(connection, peer, from, rest),
+      ...process.serverOptions,
     });
+    process.server = server;
+    const accept = (connection: Connection): void => server.accept(process.accepted(connection));
     if (process.natHost !== undefined) return node;
     if (this.answersAsC.has(id)) {
       const isSilent = this.silentAsC.has(id);
       await this.until(
         network.listen(address, (connection) => server.accept(likeC(connection, isSilent))),
       );
-    } else await this.until(network.listen(address, (connection) => server.accept(connection)));
+    } else await this.until(network.listen(address, accept));
     const { alias } = process;
     if (alias !== undefined) {
-      await this.until(network.listen(alias, (connection) => server.accept(connection)));
+      await this.until(network.listen(alias, accept));
     }
     return node;
   }

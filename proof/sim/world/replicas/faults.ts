@@ -2,7 +2,7 @@ import { type Random, randomBelow } from '../../../../src/common/base/index.ts';
 import { around } from '../../profile/fault-plan.ts';
 import { routesOf } from '../../twins/bottlenecks.ts';
 import { betweenMagnitudes } from '../../twins/statement-times.ts';
-import { type Cuts, drawPartition, isolate } from '../partitions.ts';
+import { cutOrBlackhole, drawPartition, isolate } from '../partitions.ts';
 import type { ReplicaWorld } from './replica-world.ts';
 import type { ReplicaSlot } from './slot.ts';
 
@@ -53,7 +53,7 @@ export const OF_THE_REPLICA: ReplicaFaults = {
     const { address } = scene.slot.machine;
     const cuts = drawPartition(scene.random, [address, ...scene.world.fleet.addresses]);
     const own = cuts.filter((hosts) => hosts.includes(address));
-    endLater(scene, cut(scene, own));
+    endLater(scene, cutOrBlackhole(scene.world.network, scene.random, own));
   },
 };
 
@@ -65,11 +65,21 @@ export const WITH_THE_LEADER: ReplicaFaults = {
     const side = [scene.slot.machine.address, ...(fleet.leader ? [fleet.leader.address] : [])];
     const others = fleet.addresses.filter((address) => !side.includes(address));
     const cuts = side.flatMap((address) => isolate(others, address));
-    scheduler.after(around(scene.random, 3 * profile.electionTimeoutMs), cut(scene, cuts));
+    scheduler.after(
+      around(scene.random, 3 * profile.electionTimeoutMs),
+      cutOrBlackhole(scene.world.network, scene.random, cuts),
+    );
   },
   'partition during a handover': (scene) => {
     const { fleet, admin } = scene.world;
-    endLater(scene, cut(scene, isolate(fleet.addresses, scene.slot.machine.address)));
+    endLater(
+      scene,
+      cutOrBlackhole(
+        scene.world.network,
+        scene.random,
+        isolate(fleet.addresses, scene.slot.machine.address),
+      ),
+    );
     admin.cluster.transfer(undefined, { timeoutMs: 2000 }).catch(() => undefined);
   },
 };
@@ -93,14 +103,4 @@ function duration(random: Random): number {
 
 function endLater({ world, random }: Scene, end: () => void): void {
   world.scheduler.after(duration(random), end);
-}
-
-/** Cuts the links, with or without breaking their connections. Returns a function that ends this. */
-function cut({ world: { network }, random }: Scene, cuts: Cuts): () => void {
-  if (random.float() < 0.5)
-    return network.blackhole((from, to) => cuts.some(([a, b]) => a === from && b === to));
-  for (const [from, to] of cuts) network.cut(from, to);
-  return () => {
-    for (const [from, to] of cuts) network.mend(from, to);
-  };
 }

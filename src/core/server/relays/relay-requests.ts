@@ -46,7 +46,7 @@ export class RelayRequests {
     } else await this.relay.serve(asker, request.address);
   }
 
-  /** Drops the relay's rights before any byte of its client is read. */
+  /** Drops the relay's rights before any byte of its client is read (S23). */
   #adopt(relay: Asker, request: Request<'relayed'>): void {
     if (relay.connection.relay !== undefined) relay.refuse(ALREADY_RELAYED);
     else if (request.isAnonymous && !this.#context.acceptsAnonymous) relay.refuse(NO_TOKENS);

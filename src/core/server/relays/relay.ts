@@ -20,7 +20,7 @@ export interface RelayHost {
 
 /**
  * Passes the bytes of clients on to members that they cannot reach (docs/spec/protocol-extension.md, Relays). It never
- * adds a byte of its own. Only the member knows what it has executed, so to the client a relay can only fail by losing
+ * adds a byte of its own (S22). Only the member knows what it has executed, so to the client a relay can only fail by losing
  * the connection.
  */
 export class Relay {
@@ -39,7 +39,7 @@ export class Relay {
     return this.#open.size;
   }
 
-  /** Connects the client to the member at `address`. Any other address is refused without being dialled. */
+  /** Connects the client to the member at `address`. Any other address is refused without being dialled (S23). */
   async serve(client: Asker, address: string): Promise<void> {
     const own = this.#context.services.status();
     const members = own.membersAtLeader ?? own.members;
