@@ -66,11 +66,26 @@ export class IncomingStreams {
   }
 
   accept(connection: Connection, id: NodeId, address: string, alreadyRead: Uint8Array): void {
-    const ended = (): unknown => this.#streams.delete(stream);
-    const stream = new IncomingStream(this.#node, connection, { id, address }, ended);
+    const stream: IncomingStream = new IncomingStream(
+      this.#node,
+      connection,
+      { id, address },
+      {
+        began: () => this.#began(id),
+        ended: () => this.#streams.delete(stream),
+      },
+    );
     this.#streams.add(stream);
     this.#closeExcess(id);
     stream.start(alreadyRead);
+  }
+
+  /** A peer has one stream for its messages, and others only for snapshots. A second one means that it gave up the first. */
+  #began(id: NodeId): void {
+    const former = this.#of(id).find(({ carriesMessages }) => carriesMessages);
+    if (former === undefined) return;
+    former.carriesMessages = false;
+    this.#node.transport.peers.get(id)?.peerReconnected();
   }
 
   /** Limits the number of streams, whatever ids peers claim: closes the oldest to make room for `id`'s new one. */
@@ -107,6 +122,12 @@ export class IncomingStreams {
   }
 }
 
+interface StreamEvents {
+  /** Called before the first message that is no snapshot. */
+  began(): void;
+  ended(): void;
+}
+
 /**
  * One raft stream that a peer opened to this node. The peer only sends (raft-rpc.md §1).
  *
@@ -118,7 +139,10 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   readonly from: Peer;
   readonly #node: ReceivingNode;
   readonly #connection: Connection;
-  readonly #ended: () => void;
+  readonly #events: StreamEvents;
+  /** Whether this is the stream on which the peer has last begun to send its messages. */
+  carriesMessages = false;
+  #hasBegun = false;
   readonly #decoder = new RaftDecoder(this);
   /**
    * Data buffered while this node checks whether it belongs to an unknown peer's cluster; undefined = data is decoded
@@ -138,11 +162,11 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
   #writing = 0;
   #closed = false;
 
-  constructor(node: ReceivingNode, connection: Connection, from: Peer, ended: () => void) {
+  constructor(node: ReceivingNode, connection: Connection, from: Peer, events: StreamEvents) {
     this.#node = node;
     this.#connection = connection;
     this.from = from;
-    this.#ended = ended;
+    this.#events = events;
   }
 
   start(alreadyRead: Uint8Array): void {
@@ -247,6 +271,11 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       this.#snapshot = { term: message.term, previousIndex: message.lastIndex };
       return;
     }
+    if (!this.#hasBegun) {
+      this.#hasBegun = true;
+      this.#events.began();
+      this.carriesMessages = true;
+    }
     transport.heard(from.id);
     const notice = noticeIn(message);
     if (notice !== undefined) snapshots.noticed(from.id, notice);
@@ -335,7 +364,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
 
   close(): void {
     this.#end();
-    this.#ended();
+    this.#events.ended();
   }
 
   #end(): void {

@@ -189,6 +189,7 @@ export class PeerConnection {
   readonly #waiting: (readonly Uint8Array[])[] = [];
   #waitingBytes = 0;
   #connection: Connection | undefined;
+  #openedAt = 0;
   #dialling = false;
   #backoffMs = 0;
   readonly address: string;
@@ -254,6 +255,20 @@ export class PeerConnection {
     this.#node.transport.unreachable(this.#id);
   }
 
+  /**
+   * Called when the peer sends on a new connection, although the end of its previous one never arrived. The path has broken
+   * then, as when an IP address changes, and this connection may be dead too. Silence would not show that, since the peer
+   * is heard again. A young connection is kept, so that two nodes do not replace theirs in turn for ever.
+   */
+  peerReconnected(): void {
+    const { options, timers, transport } = this.#node;
+    const ageMs = options.clock.now() - this.#openedAt;
+    if (this.#connection === undefined || ageMs < timers.electionTimeoutMs) return;
+    if (this.#isTakingBacklog()) return;
+    this.#hangUp();
+    transport.unreachable(this.#id);
+  }
+
   /** Whether the peer has taken bytes since the last check. An empty backlog shows nothing: the kernel may hold it all. */
   #isTakingBacklog(): boolean {
     const before = this.#backlogBytes;
@@ -284,6 +299,7 @@ export class PeerConnection {
       return;
     }
     this.#connection = connection;
+    this.#openedAt = this.#node.options.clock.now();
     // The other side never sends on this connection (raft-rpc.md §1).
     connection.start({ data: () => undefined, close: () => this.#broke(connection) });
     this.#backoffMs = 0;
