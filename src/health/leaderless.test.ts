@@ -47,7 +47,7 @@ test('a wrong certificate is reported as the definite cause, and no recovery is 
 test('a removed member is told how to return', () => {
   const { why } = standing(MEMBERS.slice(0, 2));
   expect(why).toMatch(
-    /^this node cannot serve clients: it was removed from its cluster.*rename its data directory.*--join 127/,
+    /^this node cannot serve clients: it was removed from its cluster.*a new, empty data directory.*--join 127/,
   );
 });
 

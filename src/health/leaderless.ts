@@ -94,11 +94,11 @@ function whyNotReached(
     if (sameAddress(me.address, own)) return text;
     const there = answers.get(me.address);
     if (there !== undefined && isFromMember(there, me)) {
-      return `${text}, because this node was started on a copy of the data directory of the member at ${me.address}. Stop this node, ${rejoin}`;
+      return `${text}, because this node was started on a copy of the data directory of the member at ${me.address}. Stop this node, and ${rejoin}`;
     }
     return (
       `${text}, because it expects the node at ${me.address}, not at ${own}. Restart the node at its old address. Or, to move the node, stop it, ` +
-      `remove it from the cluster (${shellCommand`quorate cluster remove ${String(id)} -s ${others.join()}`}), ${rejoin}`
+      `remove it from the cluster (${shellCommand`quorate cluster remove ${String(id)} -s ${others.join()}`}), and ${rejoin}`
     );
   }
   const isSame = listed.some(({ id: one, address }) =>

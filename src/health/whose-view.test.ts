@@ -8,7 +8,7 @@ import type { StatusReply } from './status-reply.ts';
 type Answer = readonly [string, StatusReply];
 
 const GATEWAY = 'gw:7001';
-const HARMFUL = /quorate recover|rename|NO MAJORITY|not a member/;
+const HARMFUL = /quorate recover|rename|empty data directory|NO MAJORITY|not a member/;
 const NO_CONTACT = { roundTripAgeMs: 60_000, diskWaitMs: 0, limitMs: 5_000 };
 const SILENT: StatusReply = { kind: 'none', reason: 'ETIMEDOUT' };
 const ALL = [answering(1n), answering(2n), answering(3n)];
@@ -79,12 +79,12 @@ describe('a minority that answers', () => {
   });
 });
 
-describe('the advice to rename a data directory', () => {
+describe('the advice to give up a data directory', () => {
   const former = [...MEMBERS, { id: 4n, address: '127.0.0.1:9004', role: 'voter' } as const];
   const removed = answering(4n, { members: former, leader: undefined });
 
   test('is given to a node that the leader does not list', () => {
-    expect(judge(...ALL, removed).members[3].problem).toContain('rename its data directory');
+    expect(judge(...ALL, removed).members[3].problem).toContain('a new, empty data directory');
   });
 
   test('is not given on the word of followers', () => {
@@ -103,7 +103,7 @@ describe('the advice to rename a data directory', () => {
 
   test('is given to a quarantined member only if the leader itself answers', () => {
     const quarantined = answering(3n, { quarantined: true, leader: undefined });
-    expect(textOf(judge(...ALL, quarantined))).toContain('rename its data directory');
+    expect(textOf(judge(...ALL, quarantined))).toContain('a new, empty data directory');
     expect(textOf(judge(answering(2n), quarantined))).not.toMatch(HARMFUL);
   });
 });

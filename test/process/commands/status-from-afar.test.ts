@@ -14,7 +14,7 @@ import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const root = directoryForFile('status-from-afar');
 const PATIENT = { timeout: 60_000, interval: 250 };
-const HARMFUL = /quorate recover|rename|NO MAJORITY|not a member/;
+const HARMFUL = /quorate recover|rename|empty data directory|NO MAJORITY|not a member/;
 /** A busy machine must not cause an election, since a member that accepts no connections could not follow it. */
 const TIMERS = ['--election-timeout', '3000'];
 
@@ -86,7 +86,9 @@ test('advises to recover only when the survivor itself has lost its leader', asy
   await expect
     .poll(async () => (await status(gateway.address)).stdout, PATIENT)
     .toMatch(/^NOT OK: NO MAJORITY: 1 of 3 voters are reachable.*quorate recover/);
-  expect((await status(gateway.address)).stdout).not.toMatch(/rename|not a member/);
+  expect((await status(gateway.address)).stdout).not.toMatch(
+    /rename|empty data directory|not a member/,
+  );
 });
 
 test('a new node that reaches only a follower is not told to recover the cluster', async () => {
