@@ -30,6 +30,13 @@ describe.each(['prometheus', 'openmetrics'] as const)('%s', (format) => {
     expect(valuesOf('quorate_replica_slow', more)).toEqual([1]);
   });
 
+  test('relayed connections are counted at both ends, from 0', () => {
+    const more = { relays: { passedOn: 2, served: 1 } };
+    expect(valuesOf('quorate_relay_connections', more)).toEqual([2]);
+    expect(valuesOf('quorate_relayed_clients', more)).toEqual([1]);
+    expect(valuesOf('quorate_relayed_clients')).toEqual([0]);
+  });
+
   test('a strict reader accepts it', () => {
     expect(valuesOf('quorate_member_reachable')).toEqual([0]);
     const backupAt = Date.parse('2026-12-20T14:00:07Z') / 1_000;
