@@ -65,6 +65,8 @@ export class Exchange implements Pending, Waiter, EndListener {
   readonly call: Call;
   /** Id of the request on its connection; 0 = not sent yet. */
   request = 0;
+  /** Size of the request as it was sent. */
+  bytes = 0;
   readonly #port: ExchangePort;
   readonly #run: RunRequest | undefined;
   readonly #handler: RowsHandler | undefined;
@@ -104,6 +106,11 @@ export class Exchange implements Pending, Waiter, EndListener {
   get waitedMs(): number {
     const queuedMs = this.#queuedAt === undefined ? 0 : this.#port.clock.now() - this.#queuedAt;
     return Math.round(this.call.waitedMs + queuedMs);
+  }
+
+  /** False once the caller has seen rows of it. */
+  get isRepeatable(): boolean {
+    return this.#run?.repeatable?.() !== false;
   }
 
   get until(): number {

@@ -201,6 +201,15 @@ describe('outcomes (S22)', () => {
   });
 });
 
+test('a read that takes seconds to send keeps its connection', async () => {
+  const cluster = await RelayingCluster.started();
+  const { db } = cluster.client('app');
+  await cluster.until(db.execute(INSERT, [0]));
+  cluster.network.narrow((from) => from === 'app', 50);
+  const read = db.first('SELECT length(?) AS n', [new Uint8Array(200_000)]);
+  expect((await cluster.until(read))?.n).toBe(200_000);
+});
+
 describe('a frozen relay', () => {
   /** Returns for how long a writer pauses, whose open transaction has the write lock when the node freezes. */
   async function pauseOf(frozen: 'relay' | 'leader', entry: 'members' | 'balancer' = 'members') {

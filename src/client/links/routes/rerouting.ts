@@ -63,7 +63,7 @@ export class Rerouting {
       if (!this.#triesDirect) return;
       await Promise.all(
         relayed.map((link) =>
-          this.#replace(link, link.nodeId, this.#routes.direct(link.address, DIRECT_MS)),
+          this.#replace(link, link.nodeId, this.#routes.direct(link.address, undefined, DIRECT_MS)),
         ),
       );
       this.#tryDirectAfter(DIRECT_AGAIN_MS);
@@ -86,7 +86,7 @@ export class Rerouting {
    * 127.0.0.1. Resolves to a connection to the member if a relay reaches it, and otherwise to `link`.
    */
   async toMember(link: ExtensionLink, id: NodeId): Promise<ExtensionLink> {
-    const destination = { member: link.address, direct: undefined };
+    const destination = { member: link.address, dialsDirectly: false };
     const replace = (): Promise<ExtensionLink | undefined> =>
       this.#replace(link, id, this.#routes.any(destination));
     return (await this.#once(link, replace)) ?? link;
@@ -125,7 +125,7 @@ export class Rerouting {
     while (!link.closed) {
       if (link.isIdle) return link.destroy();
       // The probes of a stalled connection would close it too, but only after seconds.
-      if (link.isStalled && (!link.isNeeded || (await this.#hasLostRelay(link, next))))
+      if (link.isStalled && (link.hasOnlyShortReads || (await this.#hasLostRelay(link, next))))
         return link.destroy(new Error(`${link.routeName} has stopped responding`));
       await new Promise<void>((resolve) => {
         this.#clock.after(link.isStalled ? STALLED_MS : RETIRED_MS, resolve).unref?.();
