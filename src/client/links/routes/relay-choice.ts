@@ -6,7 +6,7 @@ const MET_MAX = 64;
 
 /** What the last direct connection to an address has shown of the node there. */
 interface Met {
-  readonly canRelay: boolean;
+  readonly mayRelay: boolean;
   /** The node has another address of its own, as behind a forwarded port or a load balancer. */
   readonly isForwarded: boolean;
 }
@@ -25,9 +25,11 @@ export class RelayChoice {
 
   /** Call this with each new direct connection to another host. */
   met(link: Link): void {
-    const canRelay = link instanceof ExtensionLink && link.canRelay;
-    const isForwarded = canRelay && !sameAddress(link.nodeAddress, link.address);
-    setNewest(this.#met, link.address, { canRelay, isForwarded }, MET_MAX);
+    const isForwarded =
+      link instanceof ExtensionLink && !sameAddress(link.nodeAddress, link.address);
+    // During an upgrade, the next node behind a load balancer may relay although this one does not.
+    const mayRelay = link.canRelay === true || isForwarded;
+    setNewest(this.#met, link.address, { mayRelay, isForwarded }, MET_MAX);
   }
 
   /** Whether the next connection to this address may reach another node than the last one. */
@@ -37,7 +39,7 @@ export class RelayChoice {
 
   /** Returns the addresses at which to ask for a relay to a member, the most promising first. */
   relaysTo(member: string, avoid: string | undefined, hasDirectFailed: boolean): readonly string[] {
-    const able = [...this.#met].filter(([, { canRelay }]) => canRelay).map(([address]) => address);
+    const able = [...this.#met].filter(([, { mayRelay }]) => mayRelay).map(([address]) => address);
     // A server that is merely slow to accept must not cause handshakes at all the others.
     const isUrgent = hasDirectFailed || !this.#configured.includes(member);
     const triesUnknown = isUrgent && (able.length > 0 || this.#met.size === 0);
@@ -55,7 +57,7 @@ export class RelayChoice {
 
   /** Returns why the nodes that have answered are no relays; '' if one is, or none has answered. */
   whyNone(): string {
-    if (this.#met.size === 0 || [...this.#met.values()].some(({ canRelay }) => canRelay)) return '';
+    if (this.#met.size === 0 || [...this.#met.values()].some(({ mayRelay }) => mayRelay)) return '';
     return 'the nodes that it reaches cannot relay connections, because they run C dqlite or a release of Quorate up to 0.6.0';
   }
 }

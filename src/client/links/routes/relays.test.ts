@@ -65,19 +65,26 @@ describe('a client that cannot reach the leader', () => {
   });
 
   test('says what it cannot reach if the nodes know no relays', async () => {
-    const cluster = await RelayingCluster.started({ older: [2n] });
-    const { db } = cluster.behindGateway('app', [2n]);
+    const cluster = await RelayingCluster.started({ older: [2n, 3n] });
+    cluster.block('app', 1n);
+    const { db } = cluster.client('app', { servers: [cluster.address(2n)] });
     await expect(
       cluster.until(db.execute(INSERT, [1], { timeoutMs: 8_000 })),
     ).rejects.toMatchObject({
       outcome: 'rolled-back',
       message: expect.stringMatching(
-        /cannot reach the leader: gateway:7001: reports 10.0.0.1:9000 as the leader; 10.0.0.1:9000: .*cannot relay connections/,
+        /cannot reach the leader: 10.0.0.2:9000: reports 10.0.0.1:9000 as the leader; 10.0.0.1:9000: .*cannot relay connections/,
       ),
     });
   });
 
-  test('says so too if only the leader knows none', async () => {
+  test('asks a load balancer again if it has first led to a node that knows no relays', async () => {
+    const cluster = await RelayingCluster.started({ older: [3n] });
+    const { db } = cluster.behindGateway('app', [3n, 3n, 2n]);
+    expect(await cluster.msOf(db.execute(INSERT, [1]))).toBeLessThan(500);
+  });
+
+  test('says what it cannot reach if only the leader knows no relays', async () => {
     const cluster = await RelayingCluster.started({ older: [1n] });
     const { db } = cluster.behindGateway('app', [2n]);
     await expect(cluster.until(db.first('SELECT 1', [], { timeoutMs: 8_000 }))).rejects.toThrow(
