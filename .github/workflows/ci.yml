@@ -25,7 +25,8 @@ jobs:
     # The interoperability tests need Debian's versions of dqlite and Go.
     container:
       image: node:24-bookworm
-      options: --init
+      # The process tests create network and mount namespaces.
+      options: --init --cap-add NET_ADMIN --cap-add SYS_ADMIN --security-opt apparmor=unconfined
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
