@@ -2,6 +2,7 @@ import {
   type Clock,
   DecodeError,
   isError,
+  type Outcome,
   QuorateError,
   type Timer,
   type Value,
@@ -10,7 +11,7 @@ import {
 import { type ExtensionRequest, ExtensionRowsReader } from '../../common/wire/index.ts';
 import type { Call, EndListener } from '../call.ts';
 import { NotAnswered } from '../call-errors.ts';
-import type { RowsHandler, RunRequest } from './link.ts';
+import type { RowsHandler, RunRequest, RunResponse } from './link.ts';
 import type {
   FinalResponse,
   Pending,
@@ -220,4 +221,13 @@ export class Exchange implements Pending, Waiter, EndListener {
   #credit(): void {
     this.#port.send({ type: 'credit', request: this.request, batches: 1 });
   }
+}
+
+/** Returns the outcome of a request that has succeeded, but whose rows could not be decoded (INTEGER_RANGE). */
+export function outcomeOfRefused(
+  { write }: RunRequest,
+  { inTransaction, results }: Pick<RunResponse, 'inTransaction' | 'results'>,
+): Outcome | undefined {
+  if (!inTransaction) return write ? 'committed' : undefined;
+  return results.some(({ rowsAffected }) => rowsAffected > 0) ? 'unknown' : undefined;
 }
