@@ -35,4 +35,15 @@ describeWithHosts('a changed IP address', () => {
       await expect.poll(() => application.firstHopAmong(cluster.hosts), SOON).toBe('n1');
     });
   });
+
+  test('of a follower that restarts lets it count for the majority again', async () => {
+    const [, moved, other] = cluster.hosts;
+    await underLoad(application, async () => {
+      network.assignNewAddress(moved);
+      await cluster.programOn(moved).stop('SIGKILL');
+      await cluster.startMember(moved);
+      await cluster.untilHealthy();
+      await cluster.programOn(other).stop('SIGKILL');
+    });
+  });
 });

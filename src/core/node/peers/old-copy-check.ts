@@ -27,7 +27,10 @@ const WAS_ONLY_VOTER =
   `To rejoin the cluster, ${REJOIN_ADVICE}`;
 
 interface CheckedNode extends DiallingNode {
-  readonly transport: { drop(): void };
+  readonly transport: {
+    readonly peers: ReadonlyMap<NodeId, { peerReconnected(): void }>;
+    drop(): void;
+  };
   readonly streams: { end(peer: NodeId): void };
 }
 
@@ -174,13 +177,14 @@ export class OldCopyCheck {
   #recordMember(answer: WhoResponse): void {
     const { id, start } = answer;
     if (start === undefined) return;
-    const { memory, raft, streams, consensus } = this.#node;
+    const { memory, raft, streams, transport, consensus } = this.#node;
     const mark = this.#marks.get(id) ?? memory.recordOf(id)?.start.mark;
     this.#marks.set(id, start.mark);
     memory.refresh();
     this.#remember(answer);
     if (mark === undefined || mark === start.mark || raft.role !== 'leader') return;
     streams.end(id);
+    transport.peers.get(id)?.peerReconnected();
     consensus.step({ kind: 'restarted', peer: id });
   }
 

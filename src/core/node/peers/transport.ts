@@ -256,9 +256,9 @@ export class PeerConnection {
   }
 
   /**
-   * Called when the peer sends on a new connection, although the end of its previous one never arrived. The path has broken
-   * then, as when an IP address changes, and this connection may be dead too. Silence would not show that, since the peer
-   * is heard again. A young connection is kept, so that two nodes do not replace theirs in turn for ever.
+   * Called when the peer has restarted, or sends on a new connection although the end of its previous one never arrived.
+   * Its IP address may have changed, and this connection is dead then. Silence would not show that, since the peer is heard
+   * again. A young connection is kept, so that two nodes do not replace theirs in turn for ever.
    */
   peerReconnected(): void {
     const { options, timers, transport } = this.#node;
