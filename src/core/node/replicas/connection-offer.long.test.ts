@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { routesOf } from '../../../../proof/sim/twins/bottlenecks.ts';
 import { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
-import { diallingReplicas } from '../../../../proof/sim/twins/like-older.ts';
+import { diallingReplicas, lacking } from '../../../../proof/sim/twins/like-older.ts';
 import { Cluster } from '../../../../test/support/node/cluster.ts';
 import { encodeRaftConnect, NO_ADDRESS } from '../../../common/wire/index.ts';
 
@@ -76,6 +76,32 @@ test('the leader gives up a snapshot that it was sending to the old IP address',
   changeIpAddress('first', 'second');
   await expectToFollow(2);
   expect(cluster.node(1n).status().work).toEqual([]);
+});
+
+test('a snapshot that a former leader has left on a dead connection keeps out no other', async () => {
+  await launch(REPLICA, 'first');
+  cluster.network.narrow((_, to) => to === 'first', 5);
+  await cluster.when(() => cluster.node(REPLICA).status().work.length > 0);
+  changeIpAddress('first', 'second');
+  await cluster.until(cluster.node(1n).transfer(2n));
+  await cluster.when(() => cluster.leader() !== undefined);
+  await expectToFollow(2);
+});
+
+test("a replica does not follow another cluster that answers at its leader's address", async () => {
+  await cluster.crash(1n);
+  cluster.process(8n, cluster.process(1n).address);
+  const stranger = await cluster.start(8n, 'bootstrap');
+  // The replica's host has a tunnel to a follower, which still names the first member.
+  const follower = cluster.process(2n);
+  const named = { id: 1n, address: cluster.process(1n).address };
+  await cluster.crash(2n);
+  follower.services = (node) => lacking(0n, node, { leaderHint: () => named });
+  await cluster.start(2n, 'resume');
+  cluster.process(REPLICA).replicaOf = [follower.address];
+  await cluster.start(REPLICA, 'wait');
+  await cluster.run(2_000);
+  expect([stranger.isLeader(), stranger.status().replicas]).toEqual([true, undefined]);
 });
 
 test('a replica that answers no heartbeat shows that it is alive, and a lost one does not', async () => {

@@ -1,4 +1,4 @@
-import type { Member } from '../../../common/base/index.ts';
+import type { Member, NodeId } from '../../../common/base/index.ts';
 import { decodeClientResponse, encodeClientRequest } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { LeaderHint } from '../contract.ts';
@@ -16,7 +16,9 @@ export class LeaderSearch {
   /** The addresses that are being asked. Nothing waits for them, so a silent node delays no other. */
   readonly #asking = new Set<string>();
   /** The voters, and the node that has listed them. A replica that gets no log cannot learn them from that. */
-  #listed = { by: '', voters: [] as readonly string[] };
+  #listed = { by: '', voters: [] as readonly Member[] };
+  /** The last leader that was found. */
+  #leaderId: NodeId | undefined;
 
   constructor(node: NodeContext, servers: readonly string[], found: Found) {
     this.#node = node;
@@ -29,28 +31,44 @@ export class LeaderSearch {
   }
 
   askAll(): void {
-    const known = [...this.#servers, ...votersOf(this.#node.members), ...this.#listed.voters];
-    for (const address of known) this.ask(address);
+    const voters = [...votersOf(this.#node.members), ...this.#listed.voters];
+    for (const address of [...this.#servers, ...voters.map((each) => each.address)])
+      this.ask(address);
   }
 
   ask(address: string): void {
-    this.#visit(address, this.#servers.includes(address), true).catch((error: unknown) =>
+    this.#visit(address, this.#servers.includes(address)).catch((error: unknown) =>
       this.#node.fatal(error),
     );
   }
 
-  async #visit(address: string, isConfigured: boolean, mayGoOn: boolean): Promise<void> {
+  /** `namedId` is set if another node has named this one as the leader. */
+  async #visit(address: string, isConfigured: boolean, namedId?: NodeId): Promise<void> {
     if (this.#asking.has(address) || this.#node.stopping) return;
     this.#asking.add(address);
     const leader = await this.#leaderNamedBy(address);
-    const leads = leader?.address === address;
-    if (leads) await this.#found(leader, isConfigured);
+    // On this host the address may lead to another cluster, as 127.0.0.1:9001 does beside a tunnel.
+    const leads = leader?.address === address && this.#isExpected(leader, namedId);
+    if (leads) {
+      this.#leaderId = leader.id;
+      await this.#found(leader, isConfigured);
+    }
     // Only voters name a leader.
-    const knowsTooFew = leader === undefined && this.#listed.by === '';
+    const knowsTooFew = leader === undefined && namedId === undefined && this.#listed.by === '';
     if (leads ? this.#listed.by !== address : knowsTooFew) await this.#learnVoters(address);
     this.#asking.delete(address);
-    if (mayGoOn && leader !== undefined && !leads)
-      await this.#visit(leader.address, isConfigured, false);
+    if (namedId === undefined && leader !== undefined && leader.address !== address)
+      await this.#visit(leader.address, isConfigured, leader.id);
+  }
+
+  /** Once the replica has data, its cluster's name decides. Until then, it goes by the ids that its servers have told. */
+  #isExpected({ id, address }: LeaderHint, namedId: NodeId | undefined): boolean {
+    if (this.#servers.includes(address) || this.#node.members.length > 0) return true;
+    return (
+      id === namedId ||
+      id === this.#leaderId ||
+      this.#listed.voters.some((voter) => voter.id === id)
+    );
   }
 
   async #learnVoters(address: string): Promise<void> {
@@ -71,6 +89,6 @@ export class LeaderSearch {
   }
 }
 
-function votersOf(members: readonly Member[]): string[] {
-  return members.filter(({ role }) => role === 'voter').map(({ address }) => address);
+function votersOf(members: readonly Member[]): Member[] {
+  return members.filter(({ role }) => role === 'voter');
 }

@@ -264,6 +264,9 @@ export class Subscription {
 
   async #askForLog(who: WhoResponse): Promise<string | undefined> {
     const { term, commit } = this.#node.raft;
+    // A snapshot that a former leader has left unfinished on a dead connection would keep out that of the new one.
+    if (this.#asked !== undefined && this.#asked.id !== who.id)
+      this.#node.streams.end(this.#asked.id);
     this.#asked = who;
     await this.#closeDeadConnections(who);
     const answer = await this.#follow(who.address, false);
