@@ -1,11 +1,16 @@
 /* The node that the variables describe. An application and its scripts have the same variables, and only one can run it. */
 
-import { codeOf, messageOf, parseAddress, QuorateError } from '../../common/base/index.ts';
+import {
+  codeOf,
+  isLoopback,
+  messageOf,
+  parseAddress,
+  QuorateError,
+} from '../../common/base/index.ts';
 import { directoryUser, sleep, systemClock } from '../../common/platform/index.ts';
 import type { SharedReplica } from '../in-process/leased-reader.ts';
 import { loggerFor } from '../logging.ts';
 import { startWatchingNode, type WatchingNode } from '../running-node.ts';
-import { isLoopback } from '../start/own-address.ts';
 import { certificateSource } from '../variables/certificate-files.ts';
 import type {
   ClusterSettings,

@@ -1,12 +1,17 @@
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { systemTemporaryRoot } from '../../backups/index.ts';
-import { LIMITS, parseAddress, QuorateError, sameAddress } from '../../common/base/index.ts';
+import {
+  isLoopback,
+  LIMITS,
+  parseAddress,
+  QuorateError,
+  sameAddress,
+} from '../../common/base/index.ts';
 import { parseFileKeys } from '../../common/platform/index.ts';
 import { timersOf } from '../../core/node/index.ts';
 import { checkReachable } from '../../host/index.ts';
 import type { HttpOptions } from '../../http/public.ts';
 import type { AnyNodeOptions, BackupSchedule, StartOptions } from '../options.ts';
-import { isLoopback } from '../start/own-address.ts';
 import { checkOptionTypes } from './option-rules.ts';
 import { checkReplicaOptions } from './replica-rules.ts';
 

@@ -4,6 +4,7 @@ import {
   type Clock,
   codeOf,
   formatAddress,
+  isLoopback,
   type Logger,
   Notice,
   parseAddress,
@@ -62,10 +63,6 @@ export async function listeningAddress(
   }
   // Listen on the IP address, since a second lookup may reach a DNS server that does not know the name yet.
   return ip === host ? address : formatAddress(ip, port);
-}
-
-export function isLoopback(host: string): boolean {
-  return /^localhost$/i.test(host) || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host);
 }
 
 /** Returns the IP address on which a server for `host` listens. Rejects unless that is an address of this host. */

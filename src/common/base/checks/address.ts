@@ -29,3 +29,7 @@ export function formatAddress(host: string, port: number): string {
   const plain = host.startsWith('::ffff:') && host.includes('.') ? host.slice(7) : host;
   return plain.includes(':') ? `[${plain}]:${port}` : `${plain}:${port}`;
 }
+
+export function isLoopback(host: string): boolean {
+  return /^localhost$/i.test(host) || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host);
+}
