@@ -203,6 +203,8 @@ describe.each([
     'extension status': 'status',
     'extension activity': 'activity',
     'extension watch': 'watch',
+    // The request is admitted, but no member has its address.
+    'extension relay': 'CONNECTION_LOST',
   };
   /** Only the leader reads the operation of a schema request. */
   const schema = (outcome: string): string => (isLeader ? outcome : 'NOT_LEADER');
@@ -231,9 +233,10 @@ describe.each([
     async (_, options: TokenOptions, answers: Record<string, string>) => {
       const token = await addToken(options);
       const before = await clusterState();
-      const client = await signIn(nodes[at], token);
+      const shared = await signIn(nodes[at], token);
       for (const [name, request] of requests()) {
         if (options.databases === '*' && APPLICATION.test(name)) continue;
+        const client = name === 'extension relay' ? await signIn(nodes[at], token) : shared;
         client.send(request);
         let expected = name.startsWith('dqlite') ? '23' : 'FORBIDDEN';
         if (options.readOnly && name.startsWith('schema')) expected = schema(expected);
