@@ -82,7 +82,7 @@ test('a member that was removed while it was down is told so when it comes back'
   expect(removal).toMatchObject({ code: 0 });
   const again = Program.quorate(['start', '--dir', directory, '--address', address]);
   await again.says('it was removed from its cluster');
-  expect(again.stderr).toContain(`start it with --join ${first.address}`);
+  expect(again.stderr).toContain(`a new, empty data directory, with --join ${first.address}`);
   await again.stop();
 });
 
