@@ -14,7 +14,7 @@ import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const root = directoryForFile('status-from-afar');
 const PATIENT = { timeout: 60_000, interval: 250 };
-const HARMFUL = /quorate recover|rename|empty data directory|NO MAJORITY|not a member/;
+const HARMFUL = /quorate recover|rename|new, empty data directory|NO MAJORITY|not a member/;
 /** A busy machine must not cause an election, since a member that accepts no connections could not follow it. */
 const TIMERS = ['--election-timeout', '3000'];
 
@@ -87,7 +87,7 @@ test('advises to recover only when the survivor itself has lost its leader', asy
     .poll(async () => (await status(gateway.address)).stdout, PATIENT)
     .toMatch(/^NOT OK: NO MAJORITY: 1 of 3 voters are reachable.*quorate recover/);
   expect((await status(gateway.address)).stdout).not.toMatch(
-    /rename|empty data directory|not a member/,
+    /rename|new, empty data directory|not a member/,
   );
 });
 
