@@ -39,8 +39,8 @@ export const node = [
     patches: [
       [
         'core/node/epochs.ts',
-        'applied.when(raft.log.lastIndex, () => {\n      if (!replica.applyQueue.flush()) {',
-        'applied.when(0 as LogIndex, () => {\n      if (!replica.applyQueue.flush() && replica.applied.index === 0) {',
+        'applied.when(raft.log.lastIndex, () => {\n      if (!localData.applyQueue.flush()) {',
+        'applied.when(0 as LogIndex, () => {\n      if (!localData.applyQueue.flush() && localData.applied.index === 0) {',
       ],
     ],
   },

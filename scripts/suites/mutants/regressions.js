@@ -122,8 +122,8 @@ export const regressions = [
   {
     name: 'reads-wait-for-a-stuck-replica',
     rule: 'M31',
-    patches: [['core/node/health/health-monitor.ts', 'replica.applied.sweep();', '']],
-    directed: ['core/node/stuck-replica.test.ts', 'a follower whose disk hangs'],
+    patches: [['core/node/health/health-monitor.ts', 'localData.applied.sweep();', '']],
+    directed: ['core/node/stuck-local-data.test.ts', 'a follower whose disk hangs'],
   },
   {
     name: 'waits-for-a-lost-snapshot-acknowledgement',

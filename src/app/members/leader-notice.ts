@@ -11,7 +11,7 @@ import {
   type StatusReply,
   splitBrainWarning,
 } from '../../health/index.ts';
-import { hasRoleFor } from './due-replica.ts';
+import { hasRoleFor } from './due-promotion.ts';
 
 /** The lack of a leader is logged only after this long, so that an ordinary election causes no warning. */
 const WARN_AFTER_MS = 5_000;

@@ -10,7 +10,7 @@ import {
 } from '../log/index.ts';
 import type { NodeContext } from './context.ts';
 import type { LogEvidence, LogPiece } from './contract.ts';
-import type { Replica } from './replica.ts';
+import type { LocalData } from './local-data.ts';
 import type { Snapshots } from './snapshots/snapshots.ts';
 
 /** Size limit of a `LogPiece`, in bytes of entry data. A single entry may be larger. */
@@ -70,7 +70,7 @@ export class CommitTimes {
 }
 
 type MarkingNode = NodeContext & {
-  readonly replica: Replica;
+  readonly localData: LocalData;
   readonly marks: CommitTimes;
   readonly archivedWrites: TaskQueue;
   readonly snapshots: Snapshots;
@@ -85,7 +85,7 @@ export async function readCommittedLog(
   node: MarkingNode,
   after: number | undefined,
 ): Promise<LogPiece | undefined> {
-  const { calls, raft, replica, marks, options } = node;
+  const { calls, raft, localData, marks, options } = node;
   const now = options.clock.wallMs();
   if (after === undefined) {
     const { id, index, databases: cut } = await calls.cut(calls.nextId());
@@ -94,7 +94,7 @@ export async function readCommittedLog(
     return { last: index, time: now, isAll: false, bytes: new Uint8Array(0), databases };
   }
   node.snapshots.scrubber.archiving(after);
-  const applied = replica.applied.index;
+  const applied = localData.applied.index;
   if (applied <= after) return { last: after, time: now, isAll: true, bytes: new Uint8Array(0) };
   const { last: marked, since, time } = marks.firstAfter(after, applied, now);
   const first = logIndex(after + 1);
@@ -120,7 +120,7 @@ export async function readCommittedLog(
 
 /** Describes the last applied entries up to the index `upTo`, as far as the log still has them. */
 export async function readLogEvidence(node: MarkingNode, upTo: number): Promise<LogEvidence> {
-  const applied = node.replica.applied.index;
+  const applied = node.localData.applied.index;
   const { commitMs } = node.logFormat;
   const last = Math.min(upTo, applied);
   const checksums = new Map<number, string>();

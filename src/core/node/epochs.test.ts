@@ -42,7 +42,7 @@ function create(): Epochs {
         },
       },
     },
-    replica: { applied: waiters, applyQueue: { flush: () => true } },
+    localData: { applied: waiters, applyQueue: { flush: () => true } },
     counters: { entriesProposed: 0, transactionsProposed: 0 },
     router: { epochBegan: nothing, epochEnded: nothing },
     handover: { check: nothing },

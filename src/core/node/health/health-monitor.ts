@@ -8,9 +8,9 @@ import { conditionOf, conditionText, EVIDENCE_LIMIT_MS } from '../../../common/c
 import { diskFailure } from '../../log/index.ts';
 import type { Follower } from '../../raft/index.ts';
 import type { NodeContext } from '../context.ts';
+import type { LocalData } from '../local-data.ts';
 import type { OtherMembers } from '../peers/other-members.ts';
 import type { ReadIndex } from '../read-index.ts';
-import type { Replica } from '../replica.ts';
 import { CommitSamples } from './commit-samples.ts';
 import type { WatchedDisk } from './watched-disk.ts';
 
@@ -24,7 +24,7 @@ const PROBED_FILE = 'info.yaml';
 const LIMIT_ELECTIONS = 3;
 
 interface MonitoredNode extends NodeContext {
-  readonly replica: Replica;
+  readonly localData: LocalData;
   readonly reads: ReadIndex;
   readonly otherMembers: OtherMembers;
   readonly epochs: { readonly isActive: boolean };
@@ -69,9 +69,9 @@ export class HealthMonitor {
   }
 
   own(): HealthEvidence {
-    const { raft, epochs, replica } = this.#node;
+    const { raft, epochs, localData } = this.#node;
     // A leader has the pages of its own entries, although a long statement may keep the SQL thread from saying so.
-    const applied = epochs.isActive ? raft.commit : replica.applied.index;
+    const applied = epochs.isActive ? raft.commit : localData.applied.index;
     const index = Math.min(raft.durability.stored, applied);
     const roundTripAt = later(this.#spareContactAt, this.#samples.newestAt);
     return this.#evidence(index, roundTripAt, this.#disk.waitMs());
@@ -123,7 +123,7 @@ export class HealthMonitor {
    * entries, and they do not show that the leader hears this node.
    */
   #askLeader(): void {
-    const { raft, options, timers, reads, replica, otherMembers } = this.#node;
+    const { raft, options, timers, reads, localData, otherMembers } = this.#node;
     const now = options.clock.now();
     // An answer means nothing unless the leader can also reach this node with its log.
     const isFollowing =
@@ -131,7 +131,7 @@ export class HealthMonitor {
     if (!isFollowing || this.#isAsking) return;
     if (otherMembers.isC(raft.leader)) {
       // C dqlite has no such request, so its heartbeats have to count.
-      const { applied, lag } = replica.staleness();
+      const { applied, lag } = localData.staleness();
       this.#samples.add(applied + lag, raft.leaderHeardAt);
     } else if (otherMembers.isKnown(raft.leader)) {
       this.#isAsking = true;
@@ -143,14 +143,14 @@ export class HealthMonitor {
   }
 
   #check(): void {
-    const { options, succession, voterReach, subscribers, replica, fullDisk } = this.#node;
+    const { options, succession, voterReach, subscribers, localData, fullDisk } = this.#node;
     this.#askLeader();
     fullDisk.report();
     if (options.clock.now() - this.#disk.syncedAt >= DISK_IDLE_MS) this.#probeDisk();
     succession.check(this.#isDiskStalled).catch((error: unknown) => this.#node.fatal(error));
     if (options.replicaOf === undefined) voterReach.check();
     subscribers.check();
-    replica.applied.sweep();
+    localData.applied.sweep();
   }
 
   #reportStall(): void {

@@ -17,7 +17,7 @@ interface Contact {
 
 interface ReachingNode extends NodeContext {
   readonly otherMembers: OtherMembers;
-  readonly replica: { isDetached(): boolean };
+  readonly localData: { isDetached(): boolean };
   readonly oldCopyCheck: { readonly question: WhoRequest };
 }
 
@@ -51,7 +51,7 @@ export class VoterReach {
 
   /** Call this about once a second. */
   check(): void {
-    if (this.#node.replica.isDetached()) {
+    if (this.#node.localData.isDetached()) {
       this.#contacts.clear();
       return;
     }

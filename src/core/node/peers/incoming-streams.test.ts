@@ -150,7 +150,7 @@ test('the commit index of a new leader counts as current only once it covers an 
   const heard: [commit: number, isCurrent: boolean][] = [];
   const streams = streamsOf(undefined, {
     raft: { knows: () => true, leader: 2n, term: 7, log },
-    replica: { heard: (commit: number, isCurrent: boolean) => heard.push([commit, isCurrent]) },
+    localData: { heard: (commit: number, isCurrent: boolean) => heard.push([commit, isCurrent]) },
     otherMembers: { isC: () => false, spoke: () => undefined },
   });
   const heartbeats = [1, 2, 3].flatMap((commit) =>

@@ -13,7 +13,7 @@ import {
 } from '../../../common/cluster/index.ts';
 import { RaftDecoder, type RaftDecoderEvents } from '../../../common/wire/index.ts';
 import type { Peer } from '../../raft/index.ts';
-import type { Replica } from '../replica.ts';
+import type { LocalData } from '../local-data.ts';
 import { noticeIn, type PeerNotice } from './notices.ts';
 import { askRole } from './role-question.ts';
 import type { SendingNode } from './transport.ts';
@@ -47,7 +47,7 @@ export interface SnapshotReceiver {
 }
 
 interface ReceivingNode extends Omit<SendingNode, 'snapshots'> {
-  readonly replica: Replica;
+  readonly localData: LocalData;
   readonly snapshots: {
     takeReceiver(): SnapshotReceiver | undefined;
     noticed(from: NodeId, notice: PeerNotice): void;
@@ -285,7 +285,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
 
   /** Updates the replica's staleness from the leader's commit index. */
   #heardCommit(message: AppendEntries): void {
-    const { raft, replica } = this.#node;
+    const { raft, localData } = this.#node;
     // Ignore a commit index equal to the message's last entry. A leader that does not know this node's log yet caps the
     // index at that entry, so the real commit index may be higher.
     const { previousIndex, entries, commit } = message;
@@ -295,7 +295,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       // entries may not have reached this node yet.
       const known = commit < raft.log.lastIndex ? commit : raft.log.lastIndex;
       const isCurrent = raft.log.termOf(known) === message.term || this.#isIdleC(message);
-      replica.heard(commit, isCurrent);
+      localData.heard(commit, isCurrent);
     }
     this.#node.onLeaderContact();
   }

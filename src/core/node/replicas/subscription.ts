@@ -11,9 +11,9 @@ import {
 } from '../../../common/wire/index.ts';
 import type { Peer } from '../../raft/index.ts';
 import type { LeaderHint } from '../contract.ts';
+import type { LocalData } from '../local-data.ts';
 import type { DiallingNode } from '../peers/dialler.ts';
 import { askNode, probeTarget } from '../peers/probe.ts';
-import type { Replica } from '../replica.ts';
 import { ConnectionOffer, type OfferingNode } from './connection-offer.ts';
 import { LeaderSearch } from './leader-search.ts';
 import { REPLICA_LIMITS, WAITS_FOR_TURN } from './limits.ts';
@@ -39,7 +39,7 @@ const LOG_MISSING =
   'the leader has accepted this replica, but its log does not arrive. Check the network between them';
 
 interface FollowingNode extends DiallingNode, Pick<OfferingNode, 'streams' | 'transport'> {
-  readonly replica: Replica;
+  readonly localData: LocalData;
   readonly reads: { readonly link: { fail(): void } };
   readonly health: { readonly isDiskStalled: boolean; spareReachedLeader(): void };
   readonly snapshots: { readonly installsWithoutSpace: number };
@@ -196,15 +196,15 @@ export class Subscription {
   }
 
   #judgeData(isFed: boolean): void {
-    const { replica, counters } = this.#node;
+    const { localData, counters } = this.#node;
     const { caughtUpMs, behindMs, expiredMs } = REPLICA_LIMITS;
-    const { ageMs } = replica.staleness();
+    const { ageMs } = localData.staleness();
     // Without a leader, the members have nothing newer to offer.
     if (!isFed) this.isCurrent &&= ageMs <= expiredMs && !this.#contact?.obstacle;
     else this.isCurrent = ageMs <= (this.isCurrent ? behindMs : caughtUpMs) + this.#heartbeatMs;
     this.isUnusable = !this.isCurrent && (this.isUnusable || ageMs > expiredMs);
     if (this.isCurrent && ageMs <= caughtUpMs) this.#usefulCopies = counters.snapshotsInstalled;
-    replica.reportFreshness();
+    localData.reportFreshness();
   }
 
   #logChange(): void {

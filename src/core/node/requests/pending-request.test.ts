@@ -11,8 +11,8 @@ import type {
   StatementResult,
 } from '../../machine/index.ts';
 import type { NodeRequest, RequestResult, RunningRequest } from '../contract.ts';
+import { IndexWaiters } from '../local-data.ts';
 import { OutcomeTracker } from '../outcomes.ts';
-import { IndexWaiters } from '../replica.ts';
 import { Gate } from './answer-gate.ts';
 import type { RequestNode } from './request-context.ts';
 import { RequestRouter } from './router.ts';
@@ -77,7 +77,7 @@ class RouterFixture {
         termOf: () => 1,
         install: () => undefined,
       },
-      replica: {
+      localData: {
         applied: new IndexWaiters(logIndex(0)),
         proven: () => undefined,
         isDetached: () => false,

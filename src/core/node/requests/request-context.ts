@@ -15,8 +15,8 @@ import { type ActiveRequest, type ActiveSession, Activity } from '../activity/ac
 import type { Act } from '../activity/audit.ts';
 import type { NodeContext } from '../context.ts';
 import type { NodeRequest, RequestFailure, RunningRequest } from '../contract.ts';
+import type { LocalData } from '../local-data.ts';
 import type { ReadIndex } from '../read-index.ts';
-import type { Replica } from '../replica.ts';
 import type { Gate } from './answer-gate.ts';
 import { DraftPlaces } from './drafts/draft-places.ts';
 import type { SealTracker } from './seal-tracker.ts';
@@ -33,7 +33,7 @@ export interface SqlThread {
 }
 
 export interface RequestNode extends NodeContext {
-  readonly replica: Replica;
+  readonly localData: LocalData;
   readonly reads: ReadIndex;
   readonly seals: SealTracker;
   readonly gate: Gate;

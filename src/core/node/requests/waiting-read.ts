@@ -42,7 +42,7 @@ export function awaitVersion(
   condition: ReadCondition,
 ): void {
   const { node } = context;
-  if (condition !== 'none' && node.replica.isDetached()) {
+  if (condition !== 'none' && node.localData.isDetached()) {
     read.fail(condition === 'leader-index' ? failures.DETACHED_NOT_LEADER : failures.DETACHED);
     return;
   }
@@ -145,7 +145,7 @@ function verifyIndexLater(
  * 0.1.0 build 6 wait for changes in this way.
  */
 function awaitNextEntry(context: RequestContext, read: WaitingRead): void {
-  const { applied } = context.node.replica;
+  const { applied } = context.node.localData;
   const run = (): void => {
     read.cancelWait?.();
     // Run the read at the current applied index, which the answer reports to the client.
@@ -165,7 +165,7 @@ function awaitNextEntry(context: RequestContext, read: WaitingRead): void {
  * Runs a read if this replica is within the read's staleness limits. If the replica seems too old, first gets a read
  * index: a leader by confirming its leadership, other nodes by asking the leader.
  */
-function checkStaleness({ options, reads, replica }: RequestNode, read: WaitingRead): void {
+function checkStaleness({ options, reads, localData }: RequestNode, read: WaitingRead): void {
   const { maxStalenessMs = Infinity, maxStalenessEntries = Infinity } = read.request;
   const isOld = (): boolean => reads.provenStaleness().ageMs > maxStalenessMs;
   const decide = (tooOld: boolean): void => {
@@ -185,10 +185,10 @@ function checkStaleness({ options, reads, replica }: RequestNode, read: WaitingR
       return;
     }
     const { index } = proof;
-    replica.proven(index, askedAt);
+    localData.proven(index, askedAt);
     // The index was obtained after the read arrived, so it meets any age limit, however long the answer took.
     if (!read.isWaiting) return;
-    read.cancelWait = replica.applied.when(
+    read.cancelWait = localData.applied.when(
       index,
       () => decide(false),
       () => decide(true),

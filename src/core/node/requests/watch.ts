@@ -26,19 +26,19 @@ export function watch(context: RequestContext, after: number, sink: WatchSink): 
   const next = logIndex(Math.min(after + 1, Number.MAX_SAFE_INTEGER));
   const cancelLimit = context.at(clock.now() + LONG_POLL_MS, answer);
   if (staleRefusal(context, after) !== undefined) answer();
-  else cancelWait = node.replica.applied.when(next, answer);
+  else cancelWait = node.localData.applied.when(next, answer);
   return answer;
 }
 
 /** A replica that is cut off, or gets no entries, must not say that nothing has changed. The client asks the leader. */
 function staleRefusal({ node }: RequestContext, after: number): RequestFailure | undefined {
-  const { applied, ageMs, lag } = node.replica.staleness();
+  const { applied, ageMs, lag } = node.localData.staleness();
   const isStale = applied <= after && ageMs > LONG_POLL_MS;
   return isStale ? failures.tooStale(ageMs, lag) : undefined;
 }
 
 function changesAfter({ node }: RequestContext, after: number): DatabaseChanges {
-  const { applied, changedDatabases } = node.replica;
+  const { applied, changedDatabases } = node.localData;
   // A client that has just begun has no use for the names of all databases.
   const databases = after === 0 ? undefined : changedDatabases.after(after);
   return { index: applied.index, isKnown: databases !== undefined, databases: databases ?? [] };

@@ -57,7 +57,7 @@ async function setUp() {
         durability.stored = 1;
       },
     },
-    replica: { applyQueue: queue },
+    localData: { applyQueue: queue },
     notice: { log: (_: string, { reason }: { reason: string }) => failures.push(reason) },
   };
   const checkpointer = new Checkpointer(withMeter(node), { isRunning: false });

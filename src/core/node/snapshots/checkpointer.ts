@@ -204,7 +204,7 @@ export class Checkpointer extends CutTask {
     { id, index, databases, retainedPlaces }: Cut,
     isScrubbing: boolean,
   ): Promise<StoredPages[] | undefined> {
-    const { calls, log, raft, replica, cluster, options } = this.node;
+    const { calls, log, raft, localData, cluster, options } = this.node;
     const { clock } = options;
     const names = databases.map(({ name }) => name);
     const { committed } = log;
@@ -223,7 +223,7 @@ export class Checkpointer extends CutTask {
       if (this.isCancelled) return undefined;
       if (changes.length === 0) break;
       for (const each of changes) stored.push(await log.pages.write(each));
-      if (!replica.applyQueue.isMemoryFull) await pause(clock, clock.now() - beganAt);
+      if (!localData.applyQueue.isMemoryFull) await pause(clock, clock.now() - beganAt);
     }
     let beganAt = clock.now();
     // Compaction would leave pages at outdated positions, which only the next checkpoint frees.
@@ -232,7 +232,7 @@ export class Checkpointer extends CutTask {
       this.#hasMoved ||= moved.numbers.length > 0;
       if (this.isCancelled) return undefined;
       // Stop relocating pages in the file: writers need the memory that finishing this checkpoint will free.
-      if (replica.applyQueue.isMemoryFull) break;
+      if (localData.applyQueue.isMemoryFull) break;
       await pause(clock, clock.now() - beganAt);
       beganAt = clock.now();
     }

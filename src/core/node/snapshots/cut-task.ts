@@ -1,15 +1,15 @@
 import { type Clock, messageOf, QuorateError } from '../../../common/base/index.ts';
 import type { NodeContext } from '../context.ts';
+import type { LocalData } from '../local-data.ts';
 import type { Cut } from '../machine-calls.ts';
 import type { ClusterName } from '../peers/cluster-name.ts';
-import type { Replica } from '../replica.ts';
 import type { StorageMeter } from './storage-meter.ts';
 import type { WriteThrottle } from './write-throttle.ts';
 
 const REST_MS_MAX = 20;
 
 export interface CuttingNode extends NodeContext {
-  readonly replica: Replica;
+  readonly localData: LocalData;
   readonly storage: StorageMeter;
   readonly throttle: WriteThrottle;
   /** The cluster's name. It must be saved to disk before a snapshot or checkpoint covers the entry that set it. */

@@ -70,11 +70,11 @@ export class Scrubber {
    * what keeps it from that, worded to follow the node's address.
    */
   async scrub(wanted: number): Promise<string> {
-    const { raft, log, replica } = this.#node;
+    const { raft, log, localData } = this.#node;
     // A member that has never had a log, such as a new spare, cannot reach `wanted`, but may have leftover files.
     const isEmpty = (): boolean => raft.log.lastIndex === 0;
     const index = isEmpty() ? 0 : wanted;
-    const missing = index - Math.min(replica.applied.index, log.lastIndex);
+    const missing = index - Math.min(localData.applied.index, log.lastIndex);
     if (missing > 0) return `has not received the deletion yet (${missing} log entries behind)`;
     if (!this.#isDone(index)) await this.#attemptForAWhile(index);
     if (!this.#isDone(index)) {
@@ -112,13 +112,13 @@ export class Scrubber {
   }
 
   async #removeLog(job: ScrubJob): Promise<string> {
-    const { log, replica, consensus } = this.#node;
+    const { log, localData, consensus } = this.#node;
     if (job.boundary === undefined) this.#archiveLaggedAt = this.#archivedAt;
     // Ask again each time, since uncommitted entries at the end of the segment may have been truncated.
     const boundary = await log.closeSegmentWith(job.index);
     job.boundary = boundary;
     if (this.#taker.isCancelled) return 'is receiving a snapshot';
-    if (replica.applied.index < boundary) return 'is applying its log';
+    if (localData.applied.index < boundary) return 'is applying its log';
     const { snapshot } = log;
     if (snapshot === undefined || snapshot.index < boundary) {
       this.#taker.makeDue();

@@ -12,7 +12,7 @@ test('the sender of a snapshot does not wait for a node that cannot begin to rec
     options: { clock, recorder: new NodeRecorder(clock) },
     raft: { log: { lastIndex: logIndex(0) } },
     log: {},
-    replica: { applyQueue: { resume: () => undefined } },
+    localData: { applyQueue: { resume: () => undefined } },
     leader: undefined,
     cluster: { store: () => Promise.reject(new Error('no room')) },
     notice: { log: () => true },

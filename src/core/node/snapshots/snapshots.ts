@@ -75,7 +75,7 @@ export class Snapshots {
 
   check(): void {
     const facts = this.#node.storage.facts();
-    if (this.#node.replica.applied.index >= this.#recovered) this.#taker.check(facts);
+    if (this.#node.localData.applied.index >= this.#recovered) this.#taker.check(facts);
     this.#checkpointer.check(facts);
     this.#node.throttle.update(facts);
     if (this.#sending.size > 0 && spareBytes(facts) < 0) this.#abortOutdated();
@@ -128,9 +128,9 @@ export class Snapshots {
 
   /** Sends a snapshot to a member that the delta at `index` does not fit (M33), or takes one, and the member asks again. */
   #repair(id: NodeId, index: number): void {
-    const { members, raft, isLeader, replica, log, mismatch } = this.#node;
+    const { members, raft, isLeader, localData, log, mismatch } = this.#node;
     const member = members.find((each) => each.id === id) ?? raft.subscriber(id);
-    if (member === undefined || !isLeader || replica.applied.index < index) return;
+    if (member === undefined || !isLeader || localData.applied.index < index) return;
     mismatch.found(index);
     if ((log.snapshot?.index ?? 0) < index) this.#taker.makeDue();
     else void this.send(id, member.address);
@@ -180,7 +180,7 @@ export class Snapshots {
     contentBytes: number,
     content: ReadableStream<Content>,
   ): Promise<boolean> {
-    const { options, calls, log, replica, cluster, leader } = this.#node;
+    const { options, calls, log, localData, cluster, leader } = this.#node;
     const { clock, recorder } = options;
     const startedAt = clock.now();
     const task = 'receiving a snapshot from the leader';
@@ -195,7 +195,7 @@ export class Snapshots {
       await cluster.store();
       await this.#node.logFormat.store();
       await this.#node.mismatch.store();
-      replica.applyQueue.pause();
+      localData.applyQueue.pause();
       if (!fitsTwice(this.#node.storage.facts(), contentBytes))
         await waitAtMost(this.#node.options.clock, SHORTENING_MS, this.#checkpointer.shortened());
       await this.cancel();
@@ -261,7 +261,7 @@ export class Snapshots {
     if (this.#didNotFit)
       this.#node.fullDisk.lackedSpace(this.#node.timers.electionTimeoutMs + 2 * ms);
     reportFailure(this.#node, 'a snapshot from the leader could not be received', error);
-    this.#node.replica.applyQueue.resume(undefined);
+    this.#node.localData.applyQueue.resume(undefined);
     this.#finishInstall(false);
   }
 
@@ -276,7 +276,7 @@ export class Snapshots {
     // The checkpoint still fits the log, but has the wrong pages.
     if (isRepair) this.#checkpointer.makeDue();
     this.#finishInstall(true);
-    this.#node.replica.installed(info, isRepair);
+    this.#node.localData.installed(info, isRepair);
     this.#node.emit({ kind: 'snapshot', index: info.index, bytes, ms, installed: true });
   }
 

@@ -7,7 +7,7 @@ import type { Backlog, StorageFacts } from './policy.ts';
 const NOTHING: Backlog = { entries: 0, logBytes: 0, changedBytes: 0, dirtyBytes: 0 };
 
 interface MeteredNode extends Pick<NodeContext, 'options' | 'limits' | 'log'> {
-  readonly replica: { readonly applyQueue: { readonly appliedBytes: number } };
+  readonly localData: { readonly applyQueue: { readonly appliedBytes: number } };
 }
 
 /** Collects the facts by which the policy decides on checkpoints, snapshots and disk space. */
@@ -74,10 +74,10 @@ export class StorageMeter {
   }
 
   #since(mark: Backlog): Backlog {
-    const { log, replica } = this.#node;
+    const { log, localData } = this.#node;
     return {
       entries: log.applied - mark.entries,
-      logBytes: replica.applyQueue.appliedBytes - mark.logBytes,
+      logBytes: localData.applyQueue.appliedBytes - mark.logBytes,
       changedBytes: this.usage.changedPages * PAGE_SIZE_BYTES - mark.changedBytes,
       dirtyBytes: this.usage.dirtiedPages * PAGE_SIZE_BYTES - mark.dirtyBytes,
     };

@@ -82,7 +82,7 @@ async function ahead(thresholds: Partial<SnapshotThresholds> = {}) {
         },
       },
     },
-    replica: { applyQueue: queue },
+    localData: { applyQueue: queue },
     logFormat: { store: () => Promise.resolve() },
     cluster: { store: () => Promise.resolve() },
     counters: { snapshotsTaken: 0 },

@@ -2,8 +2,8 @@ import type { BackupReport, Entry, LogIndex } from '../../../../common/base/inde
 import type { LogDowngradeState } from '../../../../common/metrics/index.ts';
 import { isFormat2, isPartOfTransaction } from '../../../../common/wire/index.ts';
 import type { NodeContext } from '../../context.ts';
+import type { LocalData } from '../../local-data.ts';
 import type { LogFormat } from '../../log-format/log-format.ts';
-import type { Replica } from '../../replica.ts';
 import { reportFailure } from '../../snapshots/cut-task.ts';
 import type { Snapshots } from '../../snapshots/snapshots.ts';
 
@@ -16,7 +16,7 @@ const READ_BYTES = 1024 * 1024;
 const DONE = 'the Raft log is in format 1, which older releases and C dqlite can read';
 
 interface DowngradingNode extends NodeContext {
-  readonly replica: Replica;
+  readonly localData: LocalData;
   readonly snapshots: Snapshots;
   readonly logFormat: LogFormat;
 }
@@ -57,8 +57,8 @@ export class LogDowngrade {
   /** Call this regularly while the node has a leader, or knows that it is a spare. */
   check(isSpare = false): void {
     if (this.#isDone || this.#isRunning) return;
-    const { replica, raft, log } = this.#node;
-    const { applied, lag, ageMs } = replica.staleness();
+    const { localData, raft, log } = this.#node;
+    const { applied, lag, ageMs } = localData.staleness();
     const known = Math.max(raft.log.lastIndex, applied + lag);
     if (Number.isFinite(ageMs)) this.#switchedAt ??= known;
     else if (!isSpare) return;

@@ -9,7 +9,7 @@ const UNREADABLE =
 
 interface LeadingNode extends NodeContext {
   readonly epochs: { readonly isActive: boolean };
-  readonly replica: { readonly databases: ReadonlySet<string> };
+  readonly localData: { readonly databases: ReadonlySet<string> };
   readonly otherMembers: OtherMembers;
   readonly changes: { transfer(to: NodeId): Promise<void> };
 }
@@ -36,9 +36,9 @@ export class Utf16Handover {
   /** Transfers leadership if needed. Call this when this node becomes leader, or learns more about the members. */
   check(): void {
     if (this.#unreadable.size === 0) return;
-    const { isLeader, epochs, raft, members, replica, otherMembers, options } = this.#node;
+    const { isLeader, epochs, raft, members, localData, otherMembers, options } = this.#node;
     if (!isLeader || !epochs.isActive || raft.term === this.#triedIn) return;
-    if (![...this.#unreadable].some((name) => replica.databases.has(name))) return;
+    if (![...this.#unreadable].some((name) => localData.databases.has(name))) return;
     const to = members.find(({ id, role }) => role === 'voter' && otherMembers.isC(id))?.id;
     if (to === undefined) return;
     this.#triedIn = raft.term;

@@ -5,7 +5,7 @@ import type { SnapshotInfo } from '../raft/index.ts';
 import { type ApplyingNode, ApplyQueue } from './apply-queue.ts';
 import { OutcomeTracker } from './outcomes.ts';
 
-/** A replica this many entries behind counts as catching up. Under load, a replica is a few dozen behind. */
+/** A node this many entries behind counts as catching up. Under load, a follower is a few dozen behind. */
 const BEHIND = 100;
 
 interface Waiter {
@@ -17,7 +17,7 @@ interface Waiter {
   sweptAt: LogIndex | undefined;
 }
 
-/** Callbacks that wait until the replica has applied the log up to a given index (AGE). */
+/** Callbacks that wait until the node has applied the log up to a given index (AGE). */
 export class IndexWaiters {
   /** Waiters sorted by index; those with the same index are in order of arrival. */
   #waiters: Waiter[] = [];
@@ -83,7 +83,7 @@ export class IndexWaiters {
   }
 }
 
-/** Tracks how old a replica's data is, from the commit indexes in the leader's messages and their times. */
+/** Tracks how old a node's data is, from the commit indexes in the leader's messages and their times. */
 class Freshness {
   #freshAt = Number.NEGATIVE_INFINITY;
   /** The oldest commit index from the leader that this replica had not applied when last checked, and its time. */
@@ -112,7 +112,7 @@ export interface Staleness {
   readonly applied: LogIndex;
   readonly ageMs: number;
   readonly lag: number;
-  /** See `Replica.isDetached`. */
+  /** See `LocalData.isDetached`. */
   readonly isDetached: boolean;
   /** True if the node is detached, and no promotion is about to change that. */
   readonly staysDetached: boolean;
@@ -123,7 +123,7 @@ interface CopyingNode extends ApplyingNode {
   readonly subscription?: { readonly isCurrent: boolean; readonly isUnusable: boolean } | undefined;
 }
 
-export class Replica {
+export class LocalData {
   readonly outcomes = new OutcomeTracker();
   readonly applyQueue: ApplyQueue;
   readonly applied: IndexWaiters;
@@ -144,7 +144,7 @@ export class Replica {
   #spareAt = 0;
   /** True if that leader had no role to give to this node. */
   #staysSpare = false;
-  /** Progress of a replica that is far behind its cluster, after a start or an absence. */
+  /** Progress of a node that is far behind its cluster, after a start or an absence. */
   #catchUp: Work | undefined;
 
   /** `state` is the snapshot from which the state machine starts, if any. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Cluster, StatusReport } from '../../client/index.ts';
 import { QuorateError, type Role } from '../../common/base/index.ts';
-import { isReplicaDue } from './due-replica.ts';
+import { isPromotionDue } from './due-promotion.ts';
 
 const SPARE = { id: 3n, memberRole: 'spare' } as StatusReport;
 
@@ -17,14 +17,14 @@ function listing(own: Role, standbys?: number): Cluster {
 }
 
 test('a spare waits for a role that is vacant or already its own, for a limited time', async () => {
-  expect(await isReplicaDue(listing('spare', 1), SPARE, 0)).toBe(true);
-  expect(await isReplicaDue(listing('stand-by', 1), SPARE, 0)).toBe(true);
-  expect(await isReplicaDue(listing('spare', 1), SPARE, 10_000)).toBe(false);
+  expect(await isPromotionDue(listing('spare', 1), SPARE, 0)).toBe(true);
+  expect(await isPromotionDue(listing('stand-by', 1), SPARE, 0)).toBe(true);
+  expect(await isPromotionDue(listing('spare', 1), SPARE, 10_000)).toBe(false);
 });
 
 test('a spare that may stay one does not wait', async () => {
   const ledByC = clusterWith(() => Promise.reject(new QuorateError('NOT_SUPPORTED', 'no status')));
   for (const cluster of [listing('spare', 0), listing('spare'), ledByC]) {
-    expect(await isReplicaDue(cluster, SPARE, 0)).toBe(false);
+    expect(await isPromotionDue(cluster, SPARE, 0)).toBe(false);
   }
 });

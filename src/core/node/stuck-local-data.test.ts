@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Cluster } from '../../../test/support/node/cluster.ts';
 import { logIndex } from '../../common/base/index.ts';
-import { IndexWaiters } from './replica.ts';
+import { IndexWaiters } from './local-data.ts';
 
 test('a follower whose disk hangs gives up its reads, so that they can go elsewhere', async () => {
   const cluster = new Cluster();
@@ -18,7 +18,7 @@ test('a follower whose disk hangs gives up its reads, so that they can go elsewh
   cluster.expectNoneStopped();
 });
 
-test('a wait is given up only when the replica has stopped advancing', () => {
+test('a wait is given up only when the node has stopped advancing', () => {
   const ran: string[] = [];
   const record = (name: string) => () => void ran.push(name);
   const waiters = new IndexWaiters(logIndex(1));
@@ -35,7 +35,7 @@ test('a wait is given up only when the replica has stopped advancing', () => {
   expect(waiters.isEmpty).toBe(true);
 });
 
-test('a stuck replica gives up new waits at once, until it advances', () => {
+test('a stuck node gives up new waits at once, until it advances', () => {
   const waiters = new IndexWaiters(logIndex(1));
   const waitFor = (index: number) => {
     let state = 'waits';

@@ -18,7 +18,7 @@ export function hasRoleFor(leader: StatusReport, own: StatusReport): boolean {
  * Whether to go on waiting because this node is a spare that the leader is about to promote. A member that handed over
  * its role restarts in that state, in which `db.local` reads old data.
  */
-export async function isReplicaDue(
+export async function isPromotionDue(
   cluster: Pick<Cluster, 'leader' | 'status'>,
   own: StatusReport,
   waitedMs: number,

@@ -3,7 +3,7 @@ import { TestClock } from '../../../test/fakes/test-clock.ts';
 import { LIMITS, logIndex, silent } from '../../common/base/index.ts';
 import { type WorkProgress, WorkTracker } from '../../common/metrics/index.ts';
 import type { ApplyingNode } from './apply-queue.ts';
-import { IndexWaiters, Replica } from './replica.ts';
+import { IndexWaiters, LocalData } from './local-data.ts';
 
 test('each waiter is called at its own index, in order, unless it was cancelled', () => {
   const ran: string[] = [];
@@ -31,9 +31,9 @@ test('catching up ends, though new entries come all the time', () => {
   const raft = { commit: 1_010, term: 1 };
   const options = { clock: new TestClock(), recorder: { work } };
   const node = { options, limits: LIMITS, raft, log: {} };
-  const replica = new Replica(node as unknown as ApplyingNode, undefined);
+  const localData = new LocalData(node as unknown as ApplyingNode, undefined);
   const applied = (index: number): readonly WorkProgress[] => {
-    replica.advance(logIndex(index));
+    localData.advance(logIndex(index));
     return work.list();
   };
   expect(applied(10)).toMatchObject([{ task: 'applying the log', done: 0, total: 1_000 }]);
