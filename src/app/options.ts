@@ -279,7 +279,7 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
    * TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
    *
    * When three or more `peers` create a cluster, it also waits until they are voters, so that the first writes survive
-   * a failure. A spare that is about to be promoted waits for its replica, which `db.local` needs. Each of these two
+   * a failure. A spare that is about to be promoted waits for its data, which `db.local` needs. Each of these two
    * waits ends without an error after 10 s, or at `timeoutMs`.
    *
    * A node with the option `replica` is ready once it reaches the leader. With `local: true`, it also waits until it has

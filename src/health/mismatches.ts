@@ -5,7 +5,7 @@ import { flagsAmong, RESTORE_FLAGS, replacementFlags } from './replacement.ts';
 
 const CHECK_HOST = 'memory (ECC errors in the kernel log, or a memory test) and its disk';
 
-/** A log entry, and the members whose replicas it did not fit. */
+/** A log entry, and the members whose data it did not fit. */
 interface Mismatch extends MismatchReport {
   readonly replicas: readonly string[];
 }
@@ -25,13 +25,13 @@ function mismatchesOf(states: readonly StatusReport[]): readonly Mismatch[] {
   return [...byIndex.values()];
 }
 
-/** Whether several replicas have contradicted an entry of the process that now reports `state`. */
+/** Whether several nodes have contradicted an entry of the process that now reports `state`. */
 function isToBlame({ address, profile }: StatusReport, mismatch: Mismatch): boolean {
   const uptimeMs = profile === undefined ? Infinity : profile.at - profile.startedAt;
   return mismatch.replicas.length > 1 && mismatch.writer === address && uptimeMs >= mismatch.ageMs;
 }
 
-/** Describes the entries of this member that several replicas have contradicted, until the member is restarted. */
+/** Describes the entries of this member that several nodes have contradicted, until the member is restarted. */
 export function contradictionProblems(
   state: StatusReport,
   states: readonly StatusReport[],
@@ -44,7 +44,7 @@ export function contradictionProblems(
     );
 }
 
-/** Reports the other mismatches. They are only warnings, since the replicas agree again. */
+/** Reports the other mismatches. They are only warnings, since the nodes agree again. */
 export function mismatchWarnings(states: readonly StatusReport[]): readonly string[] {
   return mismatchesOf(states)
     .filter((mismatch) => !states.some((state) => isToBlame(state, mismatch)))

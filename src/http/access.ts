@@ -108,7 +108,7 @@ export class Access {
       else this.#monitoring.delete(key);
       return found;
     } catch {
-      // The node has no replica (it is a spare), is too busy or has stopped. The last answer is all that it knows.
+      // The node has no data (it is a spare), is too busy or has stopped. The last answer is all that it knows.
       return this.#monitoring.get(key) ?? (await this.#stored().find(token));
     }
   }
@@ -118,7 +118,7 @@ export class Access {
     return this.#revokedAmong(tokens, (stored) => this.#stored().revokedAmong(stored));
   }
 
-  /** Like `revokedAmong`, but goes by the node's own replica. */
+  /** Like `revokedAmong`, but goes by the node's own data. */
   revokedOnReplica(tokens: readonly string[]): Promise<string[]> {
     return this.#revokedAmong(tokens, (stored) => this.#stored().revokedOnReplica(stored));
   }

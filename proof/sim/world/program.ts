@@ -111,7 +111,7 @@ export class HostingProgram implements InProcessNode {
   }
 
   get isDetached(): boolean {
-    return this.#member.node?.freshness().isDetached ?? false;
+    return (this.#member.node?.freshness().state ?? 'attached') !== 'attached';
   }
 
   confirm(...[question, done]: Parameters<InProcessNode['confirm']>): void {

@@ -25,7 +25,7 @@ export const signals = [
   {
     name: 'demoted-member-trusts-its-own-log',
     rule: 'M31',
-    patches: [['core/node/local-data.ts', ' || this.applied.index < this.#spareAt', '']],
+    patches: [['core/node/local-data.ts', ' && this.applied.index >= this.#spareAt', '']],
     profiles: ['spares'],
   },
 ];

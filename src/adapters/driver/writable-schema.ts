@@ -10,7 +10,7 @@ import {
 
 /*
  * `PRAGMA writable_schema`, with which migrations change a definition in ways that ALTER TABLE cannot. Editing the schema
- * in place could corrupt every replica, so the leader never allows it. Instead the UPDATE runs on a copy of the schema,
+ * in place could corrupt every node's data, so the leader never allows it. Instead the UPDATE runs on a copy of the schema,
  * and each object whose SQL it changes is created anew. SQLite thereby checks the definition, and the rows against it.
  */
 

@@ -54,7 +54,7 @@ export interface Client {
   /** Begins an interactive transaction. `mode` defaults to 'write'. A 'concurrent' one runs without the write lock. */
   transaction(mode?: TransactionMode | 'concurrent'): Promise<Transaction>;
   executeMultiple(sql: string): Promise<void>;
-  /** Resolves when the replica in this process has applied all writes that were committed before this call. */
+  /** Resolves when the node in this process has applied all writes that were committed before this call. */
   sync(): Promise<undefined>;
   /** Rolls open transactions back and refuses further calls. The database stays open. */
   close(): void;

@@ -21,7 +21,7 @@ import { engineOptions, type SqliteSettings } from '../../host/index.ts';
 import { SharedFreshness } from './shared-freshness.ts';
 import { takeValues } from './take-values.ts';
 
-/** What a thread other than the one that started a node needs to read its replica. It can be sent to one thread. */
+/** What a thread other than the one that started a node needs to read its data. It can be sent to one thread. */
 export interface SharedReplica {
   readonly directoryPort: MessagePort;
   readonly freshness: SharedArrayBuffer;

@@ -38,11 +38,10 @@ export class NodePages implements LocalPages {
   }
 
   open(database: string, mode: 'statement' | 'snapshot', declaration: string): LocalView {
-    // Read the replica's lag first, and only then take the database version to query. In this order, the data is at
+    // Read the node's lag first, and only then take the database version to query. In this order, the data is at
     // least as recent as the lag that is reported with it.
     const freshness = this.#freshness.read();
-    // A member that restarts as a spare and gets a role again only lags, like any replica after a restart.
-    if (freshness.staysDetached) throw new QuorateError('DATABASE_NOT_FOUND', DETACHED);
+    if (freshness.state === 'unusable') throw new QuorateError('DATABASE_NOT_FOUND', DETACHED);
     if (mode === 'snapshot') {
       requireStack();
       return new PinnedView(this.#forks.take(database, declaration), freshness, this.#freshness);
@@ -61,7 +60,7 @@ export class NodePages implements LocalPages {
 /** A read view of one database version, which stays in memory while it is pinned. */
 class PinnedView implements LocalView {
   readonly pin: PinnedDatabase;
-  /** How up to date the replica was when this view was last found to show the newest version of the database. */
+  /** How up to date the node was when this view was last found to show the newest version of the database. */
   freshness: Freshness;
   readonly #shared: SharedFreshness;
   readonly #index: number;

@@ -16,7 +16,7 @@ export interface ConsensusThreadData {
   readonly options: NodeServerOptions;
   /** Ports over which the program's threads learn where the databases are in shared memory, so they can read them. */
   readonly hostDirectories: readonly MessagePort[];
-  /** Shared memory in which this thread reports how up to date the replica is (see `SharedFreshness`). */
+  /** Shared memory in which this thread reports how up to date the node's data is (see `SharedFreshness`). */
   readonly freshness: SharedArrayBuffer;
   /** Whether the program's thread has a `BootstrapVeto`. */
   readonly hasVeto: boolean;

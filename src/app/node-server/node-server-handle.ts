@@ -77,7 +77,7 @@ export function handleOf(
   return { ...server, pages, inProcess, close };
 }
 
-/** Starts a consensus thread with SQL and reader threads beside it. `share` gets the replica for one more thread. */
+/** Starts a consensus thread with SQL and reader threads beside it. `share` gets access to the data for one more thread. */
 export async function startThreaded(
   options: NodeServerOptions,
   log: LogSink,

@@ -36,7 +36,7 @@ export async function watchArchive(context: BackupContext, signal: AbortSignal):
   }
 }
 
-/** Returns undefined if this replica is from before the first backup, or cannot be read. */
+/** Returns undefined if this node's data is from before the first backup, or cannot be read. */
 async function clusterName(
   { client, node }: BackupContext,
   signal: AbortSignal,

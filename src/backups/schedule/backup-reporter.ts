@@ -56,7 +56,7 @@ export class BackupReporter {
 
   /**
    * Updates the status. `last` names the newest backup. No backup is outstanding for the log entries up to `takenAfter`,
-   * and `hasMismatch` is true if one is, because a replica has differed from the leader.
+   * and `hasMismatch` is true if one is, because a node's data has differed from the leader's.
    */
   publish(last: string, takenAfter: number, hasMismatch: boolean): void {
     const { log, node } = this.#context;

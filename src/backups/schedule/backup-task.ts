@@ -283,7 +283,7 @@ export class BackupTask {
   /** Whether the newest backup may have begun before the entry `#unrestorable`, so that this member should make one now. */
   async #isOutdated(newest: string, signal: AbortSignal): Promise<boolean> {
     const index = this.#unrestorable;
-    // A replica that an entry does not fit stays before that entry until it is repaired.
+    // A node whose data an entry does not fit stays before that entry until it is repaired.
     if (index <= this.#takenAfter || (this.#status?.applied ?? 0) < index) return false;
     const manifest = await findManifest(this.#options.storage, newest, signal).catch(
       ignore('BACKUP_DAMAGED'),

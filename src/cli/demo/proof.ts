@@ -8,7 +8,7 @@ import { say, sayTable } from './print.ts';
 const AGREE_LIMIT_MS = 20_000;
 
 /**
- * Compares the outcomes reported to clients with the stored rows, and the replicas with each other. `ledgers` is keyed
+ * Compares the outcomes reported to clients with the stored rows, and the nodes with each other. `ledgers` is keyed
  * by table name. Returns a message for each mismatch.
  */
 export async function prove(
@@ -55,7 +55,7 @@ async function proveIntegrity({ name, address }: DemoNode, database: string): Pr
   return text === 'ok' ? [] : [`${name}: integrity_check: ${text}`];
 }
 
-/** Waits until all replicas have applied the same log index, then checks that their pages have the same hash. */
+/** Waits until all nodes have applied the same log index, then checks that their pages have the same hash. */
 async function proveReplicas(
   nodes: readonly DemoNode[],
   leader: ClusterDatabase,

@@ -143,7 +143,7 @@ async function isServing(node: QuorateNode, options: StartedOptions): Promise<bo
   const { memberRole } = await node.status();
   await node.joined();
   const getsData = memberRole === undefined && (options.peers ?? options.join) !== undefined;
-  // Ignore a timeout: a spare (a member without a replica) never gets data, but can direct clients to other members.
+  // Ignore a timeout: a spare never gets data, but can direct clients to other members.
   if (getsData && options.roles !== 'manual') {
     await node.ready({ timeoutMs: INITIAL_DATA_WAIT_MS }).catch(() => undefined);
   }

@@ -50,14 +50,14 @@ export interface TokenStore extends Tokens {
   /** Finds a stored token by the id in the token string `text`, if any. The caller must verify `text` by its hash. */
   find(text: string): Promise<StoredToken | undefined>;
   /**
-   * Like `find`, but needs no majority: if the leader does not answer at once, it reads the nearest replica, which may
+   * Like `find`, but needs no majority: if the leader does not answer at once, it reads the nearest node, which may
    * not know of a recent revocation.
    */
   findQuickly(text: string): Promise<StoredToken | undefined>;
   /** Returns those of the token strings that are not stored any more. */
   revokedAmong(texts: readonly string[]): Promise<string[]>;
   /**
-   * Like `revokedAmong`, but needs no leader: it reads one replica, by default the nearest. That may not know of a recent
+   * Like `revokedAmong`, but needs no leader: it reads one node, by default the nearest. That may not know of a recent
    * revocation. Only tokens that `find` or `findQuickly` has found are returned.
    */
   revokedOnReplica(texts: readonly string[], readFrom?: string): Promise<string[]>;
@@ -84,7 +84,7 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
     call?: CallOptions,
   ): Promise<Pick<ResultSet, 'rows' | 'index'>> => {
     try {
-      // The read is linearizable, since a lagging replica would still accept a revoked token for a moment.
+      // The read is linearizable, since a lagging node would still accept a revoked token for a moment.
       return await database().execute(sql, ids, { consistency: 'linearizable', ...call });
     } catch (error) {
       const isNew = error instanceof QuorateError && /^no such table: token/.test(error.message);
@@ -172,7 +172,7 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
 
     revokedAmong: (texts) => revokedAmong(texts, { timeoutMs: FIND_MS }, () => true),
 
-    // A replica that lags behind also lacks the tokens that are new.
+    // A node that lags behind also lacks the tokens that are new.
     revokedOnReplica: (texts, readFrom) =>
       revokedAmong(
         texts,

@@ -338,7 +338,7 @@ export class Leases {
   }
 }
 
-/** Returns the locks of a database that are held. Any replica can answer. */
+/** Returns the locks of a database that are held. Any node can answer. */
 export async function heldLocks(
   database: Pick<Database, 'query'>,
   options?: CallOptions,

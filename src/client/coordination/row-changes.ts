@@ -106,7 +106,7 @@ export function followRows(
 
   async function* follow(signal: AbortSignal): AsyncGenerator<RowChange, void, undefined> {
     let position = await started;
-    // Get the current commit index, so that later reads use only replicas that have the entry at the position.
+    // Get the current commit index, so that later reads use only nodes that have the entry at the position.
     const start = await reads.retry(signal, () =>
       database.execute('select 1', [], { consistency: 'linearizable', signal }),
     );

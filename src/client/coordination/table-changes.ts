@@ -80,8 +80,8 @@ export class TableChanges {
   }
 
   /**
-   * Returns a log index that precedes all future writes, or 0 if no node answers. Any replica can supply the index,
-   * since a replica is never ahead of the cluster.
+   * Returns a log index that precedes all future writes, or 0 if no node answers. Any node can supply the index,
+   * since a node is never ahead of the cluster.
    */
   async #now(signal: AbortSignal | undefined): Promise<number> {
     const { context, name } = this.#database;
@@ -146,7 +146,7 @@ export class TableChanges {
       };
     };
     const seen = await read('session');
-    // Check unknown names again with a linearizable read: a lagging replica may lack a newly created table.
+    // Check unknown names again with a linearizable read: a lagging node may lack a newly created table.
     const { unknown, affectedBy } = seen.unknown.length === 0 ? seen : await read('linearizable');
     if (unknown.length > 0) {
       const text = `cannot report changes to ${unknown.join(', ')}: the database ${this.#database.name} has no such table`;
@@ -188,7 +188,7 @@ export class TableChanges {
     { tables, mapResult, ...options }: LiveOptions<R> & { readonly signal: AbortSignal },
   ): AsyncGenerator<R[], void, undefined> {
     const { signal } = options;
-    // Only the first read uses the caller's consistency options. Later ones accept any replica that has the change.
+    // Only the first read uses the caller's consistency options. Later ones accept any node that has the change.
     const { consistency: _, maxStaleness: __, ...later } = options;
     let shown: string | undefined;
     let result: ResultSet = await this.#database.execute(sql, args, options);
@@ -199,7 +199,7 @@ export class TableChanges {
       shown = text;
       const change = await news.next();
       if (change.done) return;
-      // The last result may be newer than the change, and no replica may show an older one.
+      // The last result may be newer than the change, and no node may show an older one.
       const session = this.#reads.sessionAt(Math.max(change.value.index, result.index));
       result = await this.#reads.retry(signal, () => session.execute(sql, args, later));
     }

@@ -198,7 +198,7 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   }
 
   /**
-   * Downloads one node's replica into a file, even if that replica is stale. Resolves to the last log entry that the
+   * Downloads one node's data into a file, even if that data is stale. Resolves to the last log entry that the
    * file contains. Throws the errors of `receiveBackup`.
    */
   async copyFrom(address: string, place: FileLocation, signal: AbortSignal): Promise<number> {
@@ -392,7 +392,7 @@ class SessionHandle extends TransactionalHandle implements Session {
   }
 }
 
-/** The client's writes wait for this session, so it must neither wait with them nor depend on one particular replica. */
+/** The client's writes wait for this session, so it must neither wait with them nor depend on one particular node. */
 class FeedStartSession extends SessionHandle {
   constructor(databaseHandle: DatabaseHandle) {
     super(databaseHandle, undefined, { consistency: 'linearizable', readFrom: undefined });

@@ -21,12 +21,12 @@ import type {
   Statement,
 } from '../types/index.ts';
 
-/** How a view of the local replica is used: for one statement, or for all statements of one `local.snapshot()`. */
+/** How a view of the local data is used: for one statement, or for all statements of one `local.snapshot()`. */
 export type LocalMode = 'statement' | 'snapshot';
 
 export interface LocalPages {
   /**
-   * Opens a view of the local replica. Throws DATABASE_NOT_FOUND, CLOSED, SQLITE_BUSY. `declaration` is the
+   * Opens a view of the local data. Throws DATABASE_NOT_FOUND, CLOSED, SQLITE_BUSY. `declaration` is the
    * application's schema version ('' = none), which is checked once in mode 'snapshot' and otherwise for each
    * statement. That check throws SCHEMA_FENCED, SCHEMA_TOO_OLD, SCHEMA_UNREGISTERED or SCHEMA_UNDECLARED.
    */
@@ -39,7 +39,7 @@ export interface LocalQuery extends StatementText {
   readonly rowsMax: number;
 }
 
-/** Converts a single-statement request into a query for the replica in this process. */
+/** Converts a single-statement request into a query for the node in this process. */
 export function localQuery({
   statements: [{ sql, parameters }],
   integers,
@@ -82,7 +82,7 @@ interface Watch {
 }
 
 /**
- * Implements `Database.local`, which reads this process's replica. Each query sees the newest applied version of the
+ * Implements `Database.local`, which reads the data of this process's node. Each query sees the newest applied version of the
  * database, except that all queries inside one `snapshot()` callback see the same version.
  */
 export class DatabaseReader implements LocalReader {

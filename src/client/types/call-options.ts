@@ -7,7 +7,7 @@ import type { DateFormat, RowForm } from './statement-types.ts';
  *   read lease answers without asking another one; in a cluster of three voters, each of them can hold one
  * - 'session': the writes of this session (read-your-writes), and never an older state than the session has already
  *   seen
- * - 'local': the current state of the replica, which may be stale
+ * - 'local': the current state of a node's data, which may be stale
  */
 export type Consistency = 'linearizable' | 'lease' | 'session' | 'local';
 
@@ -31,7 +31,7 @@ export interface CallOptions {
   readonly dates?: DateFormat | undefined;
   /** Row format. Default 'indexed'. */
   readonly rows?: RowForm | undefined;
-  /** How far the replica may lag behind the leader. Applies only with consistency 'local'. */
+  /** How far the node may lag behind the leader. Applies only with consistency 'local'. */
   readonly maxStaleness?:
     | { readonly ms?: number | undefined; readonly entries?: number | undefined }
     | undefined;

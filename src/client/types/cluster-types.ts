@@ -4,9 +4,9 @@ import type { CallOptions } from './call-options.ts';
 import type { NodeStatusReport } from './status-types.ts';
 import type { Tokens } from './token-types.ts';
 
-/** Checksum of one database's pages on one replica. */
+/** Checksum of one database's pages on one node. */
 export interface DatabaseDigest {
-  /** Index of the last applied log entry. Replicas at the same index have equal digests. */
+  /** Index of the last applied log entry. Nodes at the same index have equal digests. */
   readonly index: LogIndex;
   readonly pages: number;
   /** SHA-256 of the database's pages, in hexadecimal digits. */

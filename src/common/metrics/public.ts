@@ -119,7 +119,7 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly space?: SpaceReport | undefined;
   /** Missing in older releases, which know only format 1. */
   readonly logDowngrade?: LogDowngradeState | undefined;
-  /** The last log entry since the start that did not fit this node's replica. */
+  /** The last log entry since the start that did not fit this node's data. */
   readonly mismatch?: MismatchReport | undefined;
   /** On a leader: how far the commit time of new writes is ahead of its clock, if it is. */
   readonly commitAheadMs?: number | undefined;
@@ -191,7 +191,7 @@ export interface SpaceReport {
   readonly refusesWrites: boolean;
 }
 
-/** A log entry that did not fit a node's replica, so that the node or the entry's writer had wrong data. */
+/** A log entry that did not fit a node's data, so that the node or the entry's writer had wrong data. */
 export interface MismatchReport {
   readonly index: number;
   readonly database: string;

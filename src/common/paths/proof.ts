@@ -1,6 +1,6 @@
 import { type LogIndex, logIndex, type Term, term } from '../base/index.ts';
 
-/** Stands for a term in a version that is only a replica's, and in a proof that does not say who led. */
+/** Stands for a term in a version that a node has only applied, and in a proof that does not say who led. */
 export const NO_TERM: Term = term(0);
 
 /** What an answer has read. */

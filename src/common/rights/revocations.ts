@@ -9,7 +9,7 @@ export const TOKEN_REVOKED =
 export interface RevocationSource {
   /** Reads linearizably, and rejects if the leader cannot be reached. */
   revokedAmong(tokens: readonly string[]): Promise<readonly string[]>;
-  /** Reads the node's own replica, which may lag behind, but answers while the node is cut off. */
+  /** Reads the node's own data, which may lag behind, but answers while the node is cut off. */
   revokedOnReplica(tokens: readonly string[]): Promise<readonly string[]>;
 }
 
@@ -48,7 +48,7 @@ export class Revocations {
   }
 
   async #run(check: Check): Promise<void> {
-    // A failed check ends nothing: whatever data the node serves is from before a revocation that its replica lacks.
+    // A failed check ends nothing: whatever data the node serves is from before a revocation that it has not applied.
     const revoked = await this.#tokens[check]([...this.#open.keys()]).catch(() => []);
     for (const token of revoked) {
       const ends = this.#open.get(token) ?? new Set();

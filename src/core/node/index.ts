@@ -1,6 +1,7 @@
 export type { PeerAnswer } from './bootstrap/next-step.ts';
 export { markAsFormerMember, PeerBootstrap, peerAnswerOf } from './bootstrap/peer-bootstrap.ts';
 export * from './contract.ts';
+export { DATA_STATES, type DataState } from './data-state.ts';
 export { type DirectoryFacts, FoundDirectory } from './directory.ts';
 export { Node } from './node.ts';
 export {

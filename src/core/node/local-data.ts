@@ -3,6 +3,7 @@ import { ChangedDatabases } from '../../common/cluster/index.ts';
 import type { Work } from '../../common/metrics/index.ts';
 import type { SnapshotInfo } from '../raft/index.ts';
 import { type ApplyingNode, ApplyQueue } from './apply-queue.ts';
+import type { DataState } from './data-state.ts';
 import { OutcomeTracker } from './outcomes.ts';
 
 /** A node this many entries behind counts as catching up. Under load, a follower is a few dozen behind. */
@@ -22,7 +23,7 @@ export class IndexWaiters {
   /** Waiters sorted by index; those with the same index are in order of arrival. */
   #waiters: Waiter[] = [];
   index: LogIndex;
-  /** The applied index at which a wait was last given up. The replica counts as stuck for as long as it stays there. */
+  /** The applied index at which a wait was last given up. The node counts as stuck for as long as it stays there. */
   #stuckAt: LogIndex | undefined;
   readonly #onWait: () => void;
 
@@ -37,7 +38,7 @@ export class IndexWaiters {
   }
 
   /**
-   * Calls `run` when `index` is reached, or at once if it already is. If the replica is or gets stuck, `giveUp` is
+   * Calls `run` when `index` is reached, or at once if it already is. If the node is or gets stuck, `giveUp` is
    * called instead; without it the wait goes on. Returns a function that cancels the wait.
    */
   when(index: LogIndex, run: () => void, giveUp?: () => void): () => void {
@@ -86,7 +87,7 @@ export class IndexWaiters {
 /** Tracks how old a node's data is, from the commit indexes in the leader's messages and their times. */
 class Freshness {
   #freshAt = Number.NEGATIVE_INFINITY;
-  /** The oldest commit index from the leader that this replica had not applied when last checked, and its time. */
+  /** The oldest commit index from the leader that this node had not applied when last checked, and its time. */
   #pending: { readonly commit: LogIndex; readonly at: number } | undefined;
 
   /** Records that everything committed by the time `at` is at or below the index `commit`. */
@@ -112,15 +113,12 @@ export interface Staleness {
   readonly applied: LogIndex;
   readonly ageMs: number;
   readonly lag: number;
-  /** See `LocalData.isDetached`. */
-  readonly isDetached: boolean;
-  /** True if the node is detached, and no promotion is about to change that. */
-  readonly staysDetached: boolean;
+  readonly state: DataState;
 }
 
 interface CopyingNode extends ApplyingNode {
   /** See `Subscription`; undefined on a member. */
-  readonly subscription?: { readonly isCurrent: boolean; readonly isUnusable: boolean } | undefined;
+  readonly subscription?: { readonly dataState: DataState } | undefined;
 }
 
 export class LocalData {
@@ -183,16 +181,20 @@ export class LocalData {
     this.reportFreshness();
   }
 
-  /**
-   * Whether the node is a spare or no member, so that its data is missing or frozen, and must answer no read. A demoted
-   * member never gets the entry that demotes it, so its own log counts only once it is as new as the leader's word.
-   */
+  /** Whether requests must read from another node, because the data of this one is missing, frozen or far behind. */
   isDetached(): boolean {
+    return this.#state() !== 'attached';
+  }
+
+  /** A demoted member never gets the entry that demotes it, so its own log counts only once it is as new as the leader's word. */
+  #state(): DataState {
     const { raft, subscription } = this.#node;
-    if (subscription !== undefined) return !subscription.isCurrent;
-    if (raft.role === 'leader') return false;
+    if (subscription !== undefined) return subscription.dataState;
+    if (raft.role === 'leader') return 'attached';
     const role = this.#ownRole();
-    return role === undefined || role === 'spare' || this.applied.index < this.#spareAt;
+    if (role === undefined) return 'unusable';
+    if (role !== 'spare' && this.applied.index >= this.#spareAt) return 'attached';
+    return this.#staysSpare ? 'unusable' : 'behind';
   }
 
   #ownRole(): Role | undefined {
@@ -232,18 +234,14 @@ export class LocalData {
   }
 
   /**
-   * Returns how far this replica is behind. `ageMs` is Infinity before the first contact with a leader. A leader's own
+   * Returns how far this node is behind. `ageMs` is Infinity before the first contact with a leader. A leader's own
    * data counts as fresh only when a majority confirms its leadership, so it ages during a partition.
    */
   staleness(): Staleness {
     const applied = this.applied.index;
     const committed = Math.max(this.#node.raft.commit, this.#leaderCommit);
     const ageMs = this.#node.options.clock.now() - this.#freshness.at(applied);
-    const isDetached = this.isDetached();
-    const staysDetached =
-      this.#node.subscription?.isUnusable ??
-      (isDetached && (this.#staysSpare || this.#ownRole() === undefined));
-    return { applied, ageMs, lag: Math.max(0, committed - applied), isDetached, staysDetached };
+    return { applied, ageMs, lag: Math.max(0, committed - applied), state: this.#state() };
   }
 
   reportFreshness(): void {

@@ -94,7 +94,7 @@ export class ClusterAccess {
     }
   }
 
-  /** Returns the node's replica for the caller's own reads, to the first who asks. Undefined without node or lease. */
+  /** Returns access to the node's data for the caller's own reads, to the first who asks. Undefined without node or lease. */
   takeReplica(): SharedReplica | undefined {
     const replica = this.#replica;
     this.#replica = undefined;

@@ -41,7 +41,7 @@ export const reportSql: Call = async (request, context, signal): Promise<SqlRepo
   const mayWrite = canWrite && !isPlan && request.flag('mayWrite');
   const refusal = canWrite ? NOT_ASKED_FOR : READ_ONLY;
   const limits = { signal, timeoutMs: QUERY_MS };
-  // Reads are sent to a replica, this node's if it has one. It is opened read-only, and so refuses other statements.
+  // Reads are sent to a reader, this node's if it has data. That is opened read-only, and so refuses other statements.
   const consistency = request.flag('local') ? 'local' : undefined;
   const here: CallOptions = { ...limits, readFrom: 'any', consistency };
   if (texts.length > STATEMENTS_MAX) {
@@ -71,7 +71,7 @@ export const reportSql: Call = async (request, context, signal): Promise<SqlRepo
   return await withDatabase(context, request.database, run, request.caller);
 };
 
-/** Whether SQL is safe for a read-only replica. EXPLAIN is not: it is refused there if its SQL changes a setting. */
+/** Whether SQL is safe for a read-only connection. EXPLAIN is not: it is refused there if its SQL changes a setting. */
 function isPlainRead(sql: string): boolean {
   const { isRead, kind } = classify(sql);
   return isRead && kind !== 'explain';

@@ -40,7 +40,7 @@ const SIZES = `
 
 type Column = ColumnReport & { readonly tbl: string };
 
-/** Lists tables and columns, read from this node's replica. */
+/** Lists tables and columns, read from this node's data. */
 export const reportTables: Call = (request, context, signal): Promise<TablesReport> => {
   const options = localRead(signal);
   return withDatabase(context, request.database, async (database) => {

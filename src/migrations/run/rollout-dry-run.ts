@@ -28,7 +28,7 @@ export async function dryRunRollout(
   pattern: string | undefined,
 ): Promise<DryRunOutcome> {
   const { database, observer, closing, clock } = instance;
-  // A replica that lags may lack the very rows on which a migration fails.
+  // A node that lags may lack the very rows on which a migration fails.
   const call = {
     consistency: 'linearizable',
     timeoutMs: DRY_RUN_MS,

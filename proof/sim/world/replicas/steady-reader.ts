@@ -20,7 +20,7 @@ export async function readSteadily(
   const options = { consistency: 'lease', readFrom: address, timeoutMs: CALL_MS } as const;
   while (clock.alive) {
     await pause(clock, random.float() * LONGEST_PAUSE_MS);
-    if (node.freshness().isDetached) continue;
+    if (node.freshness().state !== 'attached') continue;
     await database.query('SELECT max(rowid) FROM t', [], options).catch((error: unknown) => {
       // Only the workloads know which refusals are right, as during a migration or a restore.
       if (!(error instanceof QuorateError)) throw error;

@@ -33,7 +33,7 @@ export type KnownErrorCode =
   | 'OUTCOME_UNKNOWN'
   // The deadline passed. Retry if `retryable` is true. Otherwise, first check whether the write was committed.
   | 'TIMEOUT'
-  // The replica lags by more than `maxStaleness`, or the node is a spare. **Retry**, or use another consistency level.
+  // The node lags by more than `maxStaleness`, or the node is a spare. **Retry**, or use another consistency level.
   | 'TOO_STALE'
   // The node discarded the version of the data that you were reading in order to free memory, the database was deleted
   // or replaced, or the call stack overflowed inside `db.local.snapshot`. **Retry** with shorter reads.
@@ -119,7 +119,7 @@ export type KnownErrorCode =
   // other reason. The library refuses a name of the wrong length with `INVALID_ARGUMENT` instead.
   | 'DATABASE_NAME'
   // The database does not exist, has not been replicated to this node yet, or was deleted while you were using it. A
-  // database is created with its first table. `db.local` also reports this code on a spare, which has no replica.
+  // database is created with its first table. `db.local` also reports this code on a spare, which has no data.
   | 'DATABASE_NOT_FOUND'
   // @see DATABASE_NOT_FOUND
   | 'DATABASE_DELETED'

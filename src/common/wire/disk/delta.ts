@@ -9,7 +9,7 @@ export const DELTA_PAGES_MAX = 512;
 /** A backup or dump may differ from its database in SQLite's header, so no delta depends on the old one (W8). */
 export const DATABASE_HEADER_BYTES = 100;
 export const PAGE_NUMBER_MAX = 2 ** 31 - 1;
-/** A delta larger than this share of its pages is not worth the reading of old pages on every replica. */
+/** A delta larger than this share of its pages is not worth the reading of old pages on every node. */
 const SHARE_MAX = 3 / 4;
 const CHECKSUM_BYTES = 4;
 

@@ -66,7 +66,7 @@ export interface NodeRequest {
   readonly consistency: Consistency;
   /** Log index to apply before serving the request; 0 = none. It may be in the future, except in a 'session' read. */
   readonly minimumIndex: LogIndex;
-  /** For consistency 'local': refuse the read if the replica lags the leader by more; undefined = no limit. */
+  /** For consistency 'local': refuse the read if the node lags the leader by more; undefined = no limit. */
   readonly maxStalenessMs: number | undefined;
   readonly maxStalenessEntries: number | undefined;
   /** Time limit of the request; 0 = the caller sets none. */

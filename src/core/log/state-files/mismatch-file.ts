@@ -6,7 +6,7 @@ import { RecordFile } from './record-file.ts';
 const RECORD = struct({ format: format('mismatch', 1), index: INTEGER });
 export const MISMATCH_FILE = new RecordFile('quorate-mismatch', RECORD);
 
-/** Returns the last log entry that did not fit a replica and still needs a backup; 0 = none. Throws DISK_FAILED. */
+/** Returns the last log entry that did not fit a node's data and still needs a backup; 0 = none. Throws DISK_FAILED. */
 export async function loadMismatch(disk: Disk): Promise<number> {
   const record = await withDiskErrors(MISMATCH_FILE.load(disk), `reading ${MISMATCH_FILE.name}`);
   return record?.index ?? 0;

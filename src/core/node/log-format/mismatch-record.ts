@@ -3,7 +3,7 @@ import { isFull, storeMismatch } from '../../log/index.ts';
 import type { NodeContext } from '../context.ts';
 
 /**
- * Remembers the last entry that did not fit this replica, or that of a follower, until a later backup exists (M33).
+ * Remembers the last entry that did not fit this node's data, or that of a follower, until a later backup exists (M33).
  * After the repair, nothing else in the directory shows that the archived log cannot be applied.
  */
 export class MismatchRecord {
@@ -31,7 +31,7 @@ export class MismatchRecord {
     this.#storeSoon();
   }
 
-  /** Call this before a snapshot replaces the replica. Throws DISK_FULL, DISK_FAILED. */
+  /** Call this before a snapshot replaces the data. Throws DISK_FULL, DISK_FAILED. */
   store(): Promise<void> {
     return this.writes.run(() => this.#store());
   }

@@ -26,10 +26,10 @@ interface RepairedNode extends NodeContext {
 }
 
 /**
- * Gets the leader's snapshot for a replica that a delta does not fit (M33). The node's log is intact, so it goes on
+ * Gets the leader's snapshot for data that a delta does not fit (M33). The node's log is intact, so it goes on
  * voting and storing entries: the leader may need that to commit the entries that the snapshot waits for.
  */
-export class ReplicaRepair {
+export class DataRepair {
   readonly #node: RepairedNode;
   #timer: Timer | undefined;
   #last: (Omit<MismatchReport, 'ageMs'> & { readonly at: number }) | undefined;

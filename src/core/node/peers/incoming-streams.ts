@@ -283,7 +283,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     if (message.type === 'append-entries') this.#heardCommit(message);
   }
 
-  /** Updates the replica's staleness from the leader's commit index. */
+  /** Updates the data's staleness from the leader's commit index. */
   #heardCommit(message: AppendEntries): void {
     const { raft, localData } = this.#node;
     // Ignore a commit index equal to the message's last entry. A leader that does not know this node's log yet caps the

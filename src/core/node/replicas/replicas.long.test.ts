@@ -112,7 +112,7 @@ describe('with three voters', () => {
     expect((await local()).rows).toBe('1');
     await cluster.run(REPLICA_LIMITS.expiredMs - REPLICA_LIMITS.silentMs);
     expect(failureOf(await local()).code).toBe('TOO_STALE');
-    expect(cluster.node(REPLICA).freshness().staysDetached).toBe(true);
+    expect(cluster.node(REPLICA).freshness().state).toBe('unusable');
     expect(reportOf()?.state).toBe('cut-off');
     cluster.network.heal();
     await cluster.when(() => reportOf()?.state === 'current');

@@ -11,6 +11,7 @@ import {
 } from '../../../common/wire/index.ts';
 import type { Peer } from '../../raft/index.ts';
 import type { LeaderHint } from '../contract.ts';
+import type { DataState } from '../data-state.ts';
 import type { LocalData } from '../local-data.ts';
 import type { DiallingNode } from '../peers/dialler.ts';
 import { askNode, probeTarget } from '../peers/probe.ts';
@@ -45,22 +46,32 @@ interface FollowingNode extends DiallingNode, Pick<OfferingNode, 'streams' | 'tr
   readonly snapshots: { readonly installsWithoutSpace: number };
 }
 
+/** What came of asking a node for its log. */
+type Outcome =
+  | { readonly kind: 'accepted' }
+  /** The node leads, but will send no log. Either side may have decided that. */
+  | { readonly kind: 'refused'; readonly reason: string }
+  /** The node does not answer, or does not lead this cluster. */
+  | { readonly kind: 'no-leader' };
+
+function refused(reason: string): Outcome {
+  return { kind: 'refused', reason };
+}
+
 /** A leader's last answer, for as long as no log arrives. */
 interface Contact {
   readonly leader: LeaderHint;
   readonly at: number;
   /** Since when that leader has answered without a refusal. */
   readonly since: number;
-  /** Why no log will arrive; '' = it should. */
-  readonly obstacle: string;
+  /** Why no log will arrive; undefined = it should. */
+  readonly obstacle: string | undefined;
 }
 
 /** The side of a replica: it asks the leader for its log whenever none arrives, and decides whether reads may use the data. */
 export class Subscription {
-  /** Whether the data answers reads. Otherwise they go to the members. Only this class changes it. */
-  isCurrent = false;
-  /** Whether even `db.local` must not read the data, which is incomplete or has expired. Only this class changes it. */
-  isUnusable = true;
+  /** Only this class changes it. */
+  dataState: DataState = 'unusable';
   readonly #node: FollowingNode;
   readonly #servers: readonly string[];
   readonly #search: LeaderSearch;
@@ -106,8 +117,9 @@ export class Subscription {
       const reason = `no leader answers through ${this.#servers.join(', ')}. Check that the members run, and that this replica has their TLS settings`;
       return { state: 'cut-off', reason };
     }
-    if (this.#contact?.obstacle) return { state: 'forwarding', reason: this.#contact.obstacle };
-    return { state: this.isCurrent ? 'current' : 'copying', reason: '' };
+    const obstacle = this.#contact?.obstacle;
+    if (obstacle !== undefined) return { state: 'forwarding', reason: obstacle };
+    return { state: this.dataState === 'attached' ? 'current' : 'copying', reason: '' };
   }
 
   start(): void {
@@ -120,7 +132,8 @@ export class Subscription {
     this.#judgeData(isFed);
     this.#logChange();
     // The leader still gets answers, and so would let this replica keep its turn to copy for good.
-    if (isFed && !this.isCurrent && this.#diskProblem() !== undefined) void this.#unsubscribe();
+    if (isFed && this.dataState !== 'attached' && this.#diskProblem() !== undefined)
+      void this.#unsubscribe();
   }
 
   stop(): void {
@@ -197,14 +210,21 @@ export class Subscription {
 
   #judgeData(isFed: boolean): void {
     const { localData, counters } = this.#node;
-    const { caughtUpMs, behindMs, expiredMs } = REPLICA_LIMITS;
     const { ageMs } = localData.staleness();
-    // Without a leader, the members have nothing newer to offer.
-    if (!isFed) this.isCurrent &&= ageMs <= expiredMs && !this.#contact?.obstacle;
-    else this.isCurrent = ageMs <= (this.isCurrent ? behindMs : caughtUpMs) + this.#heartbeatMs;
-    this.isUnusable = !this.isCurrent && (this.isUnusable || ageMs > expiredMs);
-    if (this.isCurrent && ageMs <= caughtUpMs) this.#usefulCopies = counters.snapshotsInstalled;
+    this.dataState = this.#nextDataState(ageMs, isFed);
+    if (this.dataState === 'attached' && ageMs <= REPLICA_LIMITS.caughtUpMs)
+      this.#usefulCopies = counters.snapshotsInstalled;
     localData.reportFreshness();
+  }
+
+  #nextDataState(ageMs: number, isFed: boolean): DataState {
+    const { caughtUpMs, behindMs, expiredMs } = REPLICA_LIMITS;
+    const state = this.dataState;
+    const allowedMs = (state === 'attached' ? behindMs : caughtUpMs) + this.#heartbeatMs;
+    if (isFed && ageMs <= allowedMs) return 'attached';
+    if (state === 'unusable' || ageMs > expiredMs) return 'unusable';
+    // Without a leader, the members have nothing newer to offer.
+    return isFed || this.#contact?.obstacle !== undefined ? 'behind' : state;
   }
 
   #logChange(): void {
@@ -224,11 +244,12 @@ export class Subscription {
 
   async #found(leader: LeaderHint, isConfigured: boolean): Promise<void> {
     const { options, health } = this.#node;
-    const refusal = await this.#subscribe(leader.address, isConfigured);
-    if (refusal === undefined) return;
+    const outcome = await this.#subscribe(leader.address, isConfigured);
+    if (outcome.kind === 'no-leader') return;
+    const refusal = outcome.kind === 'refused' ? outcome.reason : undefined;
     const at = options.clock.now();
     const before = this.#contact?.leader.id === leader.id ? this.#contact : undefined;
-    const since = refusal === '' ? (before?.since ?? at) : at;
+    const since = outcome.kind === 'accepted' ? (before?.since ?? at) : at;
     const unreached = this.#takesOffers(leader)
       ? LOG_MISSING
       : `the leader runs 0.6.0, and cannot connect to ${options.address}. Upgrade the members, or check that address, firewalls, and the names in this replica's certificate`;
@@ -236,33 +257,35 @@ export class Subscription {
     health.spareReachedLeader();
   }
 
-  /**
-   * Resolves to why the leader sends no log, or to '' if it will; undefined = that node is not this cluster's leader.
-   * Throws if the cluster no longer has the history that this replica has copied.
-   */
-  async #subscribe(address: string, isConfigured: boolean): Promise<string | undefined> {
+  /** Throws if the cluster no longer has the history that this replica has copied. */
+  async #subscribe(address: string, isConfigured: boolean): Promise<Outcome> {
     const { otherMembers, cluster, raft } = this.#node;
     const { term } = raft;
     const identity = await otherMembers.ask(address);
-    if (identity.kind === 'unreachable' || this.#timer === undefined) return undefined;
-    if (identity.kind === 'c') return 'the leader runs C dqlite';
+    if (identity.kind === 'unreachable' || this.#timer === undefined) return { kind: 'no-leader' };
+    if (identity.kind === 'c') return refused('the leader runs C dqlite');
     const who = identity.kind === 'quorate' ? identity.who : undefined;
     if (who === undefined)
-      return 'the leader does not identify itself: it is overloaded, or runs an old release or C dqlite';
+      return refused(
+        'the leader does not identify itself: it is overloaded, or runs an old release or C dqlite',
+      );
     if (cluster.differs(who.cluster)) {
       // The address of a former member may belong to any cluster by now.
-      if (!isConfigured) return undefined;
+      if (!isConfigured) return { kind: 'no-leader' };
       throw new Error(`${address} leads a new cluster, as after a recovery or restore. ${RESTART}`);
     }
     cluster.learn(who.cluster);
     if (who.term < term)
-      return 'the leader is in an earlier term than this replica. If the members were reverted to a snapshot, restart this replica';
+      return refused(
+        'the leader is in an earlier term than this replica. If the members were reverted to a snapshot, restart this replica',
+      );
     if ((who.abilities & SERVES_REPLICAS) === 0n)
-      return 'the leader runs a release before 0.6: upgrade the members';
-    return this.#diskProblem() ?? this.#reasonToPause() ?? (await this.#askForLog(who));
+      return refused('the leader runs a release before 0.6: upgrade the members');
+    const obstacle = this.#diskProblem() ?? this.#reasonToPause();
+    return obstacle === undefined ? await this.#askForLog(who) : refused(obstacle);
   }
 
-  async #askForLog(who: WhoResponse): Promise<string | undefined> {
+  async #askForLog(who: WhoResponse): Promise<Outcome> {
     const { term, commit } = this.#node.raft;
     // A snapshot that a former leader has left unfinished on a dead connection would keep out that of the new one.
     if (this.#asked !== undefined && this.#asked.id !== who.id)
@@ -270,16 +293,19 @@ export class Subscription {
     this.#asked = who;
     await this.#closeDeadConnections(who);
     const answer = await this.#follow(who.address, false);
-    if (answer?.isLeader !== true) return undefined;
+    if (answer?.isLeader !== true) return { kind: 'no-leader' };
     // A leader has all that was committed, and leads in its term only until it restarts. Otherwise the members have
     // gone back in time, and will give the same indexes and terms to other entries.
     const isTermRepeated = answer.term === this.#answer?.term && answer.mark !== this.#answer.mark;
     if (isTermRepeated || (answer.term >= term && answer.lastIndex < commit))
       throw new Error(`the members were reverted to an earlier state. ${RESTART}`);
     this.#answer = answer;
-    if (answer.refusal === '') this.#offerTo(who);
-    else this.#withdrawOffer();
-    return answer.refusal;
+    if (answer.refusal !== '') {
+      this.#withdrawOffer();
+      return refused(answer.refusal);
+    }
+    this.#offerTo(who);
+    return { kind: 'accepted' };
   }
 
   #diskProblem(): string | undefined {

@@ -24,13 +24,13 @@ export type ReadCondition =
   /** No condition: the read uses the version that its transaction has pinned, or accepts any version. */
   | 'none'
   | 'minimum-index'
-  /** The replica is not older than the caller allows. */
+  /** The data is not older than the caller allows. */
   | 'staleness'
   /** A quorum has confirmed this node's leadership, in a round of heartbeats that began after the read arrived. */
   | 'read-round'
   /** Like `read-round`, but without the round while the leader's lease is valid. */
   | 'lease'
-  /** The replica has applied the log up to a read index that it fetched from the leader after the read arrived. */
+  /** The node has applied the log up to a read index that it fetched from the leader after the read arrived. */
   | 'leader-index';
 
 export type Route =

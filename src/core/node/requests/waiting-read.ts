@@ -29,7 +29,7 @@ export interface WaitingRead {
   cancelWait: (() => void) | undefined;
   /** Obtains a proof by a heartbeat round, and then calls `then`. Without a proof the read fails. */
   askRound(then?: (proof: Proof) => void): void;
-  /** Runs the read once this replica has applied the log up to `index`. */
+  /** Runs the read once this node has applied the log up to `index`. */
   whenApplied(index: LogIndex): void;
   run(): void;
   fail(reason: RequestFailure): void;
@@ -80,13 +80,13 @@ export function awaitVersion(
   }
 }
 
-/** Ends a read that this replica is too far behind for, so that the client tries another node. */
+/** Ends a read that this node is too far behind for, so that the client tries another node. */
 export function failAsStale({ reads }: RequestNode, read: WaitingRead): void {
   const { ageMs, lag } = reads.provenStaleness();
   read.fail(failures.tooStale(ageMs, lag));
 }
 
-/** Runs a read once the replica has reached a version that the proof covers. */
+/** Runs a read once the node has reached a version that the proof covers. */
 function runUnder(proof: Proof, read: WaitingRead): void {
   read.proof = proof;
   read.whenApplied(proof.index);
@@ -141,7 +141,7 @@ function verifyIndexLater(
 }
 
 /**
- * Runs the read once this replica has applied `minimumIndex`, which may not exist yet, or on timeout. Clients up to
+ * Runs the read once this node has applied `minimumIndex`, which may not exist yet, or on timeout. Clients up to
  * 0.1.0 build 6 wait for changes in this way.
  */
 function awaitNextEntry(context: RequestContext, read: WaitingRead): void {
@@ -162,7 +162,7 @@ function awaitNextEntry(context: RequestContext, read: WaitingRead): void {
 }
 
 /**
- * Runs a read if this replica is within the read's staleness limits. If the replica seems too old, first gets a read
+ * Runs a read if this node is within the read's staleness limits. If the data seems too old, first gets a read
  * index: a leader by confirming its leadership, other nodes by asking the leader.
  */
 function checkStaleness({ options, reads, localData }: RequestNode, read: WaitingRead): void {

@@ -6,7 +6,7 @@ import type { RequestContext } from './request-context.ts';
 import { LONG_POLL_MS } from './waiting-read.ts';
 
 /**
- * Tells a client which databases have changed, as soon as this replica has applied an entry after the index `after`, and
+ * Tells a client which databases have changed, as soon as this node has applied an entry after the index `after`, and
  * after `LONG_POLL_MS` at the latest. The node keeps nothing between two requests, so the next may go to any node and
  * still miss no change (TOLD). Returns a function that ends the wait, which is then answered at once.
  */
@@ -30,7 +30,7 @@ export function watch(context: RequestContext, after: number, sink: WatchSink): 
   return answer;
 }
 
-/** A replica that is cut off, or gets no entries, must not say that nothing has changed. The client asks the leader. */
+/** A node that is cut off, or gets no entries, must not say that nothing has changed. The client asks the leader. */
 function staleRefusal({ node }: RequestContext, after: number): RequestFailure | undefined {
   const { applied, ageMs, lag } = node.localData.staleness();
   const isStale = applied <= after && ageMs > LONG_POLL_MS;

@@ -40,7 +40,7 @@ interface RestoreWork {
 /**
  * Runs one step of a restore or copy into the running cluster. The source is staged beside the database, without a
  * lock. Only the last step waits for the write lock, and commits one ordinary transaction, whole or not at all (M18), so
- * that replicas, snapshots and the backup log need to know nothing of restores. A step that fails ends the
+ * that other nodes, snapshots and the backup log need to know nothing of restores. A step that fails ends the
  * restore. Always returns false.
  */
 export function advanceRestore(work: RestoreWork, step: RestoreStep): boolean {
