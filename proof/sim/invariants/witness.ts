@@ -503,12 +503,9 @@ export class Witness implements ConsensusWatch, Holder {
     let newest = { term: 0 as Term, vote: 0n };
     for (const name of ['metadata1', 'metadata2']) {
       const bytes = this.#options.disk.durable(name);
-      if (
-        bytes === undefined ||
-        bytes.length !== METADATA_BYTES ||
-        bytes[8] + bytes[9] + bytes[10] === 0
-      )
-        continue;
+      if (bytes?.length !== METADATA_BYTES) continue;
+      // The version is missing after an unfinished first write. Damage may clear just its lower bytes.
+      if (bytes.subarray(8, 16).every((byte) => byte === 0)) continue;
       const found = decodeMetadata(bytes);
       if (found.version <= version) continue;
       version = found.version;
