@@ -57,6 +57,19 @@ test('objects are written, listed over several pages, read and removed', async (
   expect(await client.get('2/c d')).toBe('2/c d');
 });
 
+test('a partial listing reads on behind pages that are empty or short', async () => {
+  const names = Array.from({ length: 30 }, (_, n) => `1/${String(n).padStart(2, '0')}`);
+  for (const name of names) await client.put(name, text(name));
+  const truncated =
+    '<IsTruncated>true</IsTruncated><NextContinuationToken>page+0</NextContinuationToken>';
+  const body = `<ListBucketResult>${truncated}</ListBucketResult>`;
+  server.fault = ({ query }) =>
+    query.has('continuation-token') ? undefined : { kind: 'answer', body };
+  const keys = (await client.list(signal, '1/', '1/')).map(({ key }) => key);
+  expect(keys.slice(0, 20)).toEqual(names.slice(0, 20));
+  expect(keys.length).toBeLessThan(names.length);
+});
+
 test('a large file is sent in parts, and downloaded completely over breaking connections', async () => {
   const bytes = randomBytes(17 * 2 ** 20);
   writeFileSync(join(root, 'large'), bytes);

@@ -109,7 +109,8 @@ export class S3Client {
     const objects: S3Object[] = [];
     for await (const page of this.#pages(query, signal)) {
       objects.push(...page);
-      if (after !== undefined) break;
+      // S3 may send a page with fewer keys than it was asked for, even none, although more follow.
+      if (after !== undefined && objects.length >= PARTIAL_KEYS) break;
     }
     return objects;
   }
