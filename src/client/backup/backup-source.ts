@@ -22,7 +22,7 @@ interface Handle {
  * Connects to a node whose data is fresh enough for the backup. The connection is opened before freshness is
  * checked, so if the node restarts after the check, perhaps with an older state, the connection ends too.
  */
-export function connectToReplica(
+export function connectToFreshNode(
   handle: Handle,
   options: BackupOptions,
 ): Promise<BackupSource & { readonly index: LogIndex }> {

@@ -18,6 +18,7 @@ class FakeSource implements Connection {
   readonly remoteAddress = 'n1:1';
   readonly bufferedBytes = 0;
   events: ConnectionEvents | undefined;
+  dialledAt: number | undefined;
   written = 0;
   pauses = 0;
   isPaused = false;
@@ -55,7 +56,13 @@ function image(pages: number): Uint8Array {
   return bytes;
 }
 
-function setUp(options: { fault?: (call: DiskCall) => DiskFault | undefined } = {}) {
+interface Faults {
+  readonly fault?: (call: DiskCall) => DiskFault | undefined;
+  /** How long it takes to open the directory. */
+  readonly openMs?: number;
+}
+
+function setUp({ openMs, ...options }: Faults = {}) {
   const clock = new TestClock();
   const random = new SeededRandom(1);
   const simulated = new SimulatedDisk({ random, ...options });
@@ -71,8 +78,14 @@ function setUp(options: { fault?: (call: DiskCall) => DiskFault | undefined } = 
     return true;
   };
   const pages = receiveBackup(
-    { address: 'n1:1', database: 'app', connection: source },
-    () => Promise.resolve({ disk, name: 'app.sqlite', isTaken, publish }),
+    async () => {
+      source.dialledAt = clock.now();
+      return { address: 'n1:1', database: 'app', connection: source };
+    },
+    async () => {
+      if (openMs !== undefined) await new Promise<void>((resolve) => clock.after(openMs, resolve));
+      return { disk, name: 'app.sqlite', isTaken, publish };
+    },
     call,
     random,
     (done, total) => told.push(`${done}/${total}`),
@@ -120,6 +133,17 @@ test('a backup gets its name when it is complete and durable, and uses a rollbac
   bytes[18] = bytes[19] = 1;
   expect(Buffer.compare(read, bytes)).toBe(0);
   expect(setting.clock.timers).toBe(0);
+});
+
+test('a slow disk does not leave the connection silent, which the node would close', async () => {
+  const setting = setUp({ openMs: 8_000 });
+  const { clock, source } = setting;
+  const began = clock.now();
+  await clock.advance(8_000);
+  expect(source.dialledAt).toBe(began + 8_000);
+  expect(source.written).toBeGreaterThan(0);
+  await send(setting, image(2));
+  expect(await clock.until(setting.outcome)).toBe(2);
 });
 
 test('an unfinished backup leaves nothing behind', async () => {

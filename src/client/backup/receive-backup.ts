@@ -35,28 +35,28 @@ export interface BackupSource {
 /**
  * Downloads a database from a node, and writes it to a file as it arrives (client-protocol.md §8.12). Resolves to the
  * number of pages. Throws DATABASE_NOT_FOUND, CONNECTION_LOST, the errors of `BackupFile`, or the timeout or abort
- * error of `call`.
+ * error of `call`. It connects only once the file exists, because a node closes a connection that stays silent.
  */
 export async function receiveBackup(
-  source: BackupSource,
+  connect: () => Promise<BackupSource>,
   openLocation: () => Promise<FileLocation>,
   call: Call,
   random: Random,
   progress?: BackupOptions['progress'],
 ): Promise<number> {
   let file: BackupFile | undefined;
-  let transferred: Promise<number> | undefined;
   try {
     file = await BackupFile.create(await openLocation(), random.uint32().toString(36));
     call.check();
-    transferred = transfer(source, file, call, progress);
-    const pages = await transferred;
+    const source = await connect();
+    if (call.ended !== undefined) hangUp(source.connection);
+    call.check();
+    const pages = await transfer(source, file, call, progress);
     await file.finish(pages);
     progress?.(pages, pages);
     return pages;
   } catch (error) {
     await file?.discard();
-    if (transferred === undefined) hangUp(source.connection);
     throw error instanceof NotAnswered ? (error.ended ?? connectionLost(error)) : error;
   }
 }

@@ -1,6 +1,13 @@
-import { checkOption, LIMITS, QuorateError, shareClass, utf8 } from '../../common/base/index.ts';
-import { connectToReplica } from '../backup/backup-source.ts';
-import { notFound, receiveBackup } from '../backup/receive-backup.ts';
+import {
+  checkOption,
+  LIMITS,
+  logIndex,
+  QuorateError,
+  shareClass,
+  utf8,
+} from '../../common/base/index.ts';
+import { connectToFreshNode } from '../backup/backup-source.ts';
+import { type BackupSource, notFound, receiveBackup } from '../backup/receive-backup.ts';
 import type { Call } from '../call.ts';
 import { closedError, hasCode, invalidArgument, notExecuted } from '../call-errors.ts';
 import type { ClientContext, DeclaredCode, FileLocation, Template } from '../client-context.ts';
@@ -189,8 +196,19 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
     const place = backupDestination(toFile);
     const call = this.begin(options, options.timeoutMs ?? Number.POSITIVE_INFINITY);
     try {
-      const { index, ...source } = await connectToReplica(this, options);
-      const pages = await receiveBackup(source, place, call, this.context.random, options.progress);
+      let index = logIndex(0);
+      const connect = async (): Promise<BackupSource> => {
+        const source = await connectToFreshNode(this, options);
+        index = source.index;
+        return source;
+      };
+      const pages = await receiveBackup(
+        connect,
+        place,
+        call,
+        this.context.random,
+        options.progress,
+      );
       return { index, pages };
     } finally {
       this.finish(call);
@@ -204,13 +222,15 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   async copyFrom(address: string, place: FileLocation, signal: AbortSignal): Promise<number> {
     const call = this.begin({ signal }, Number.POSITIVE_INFINITY);
     try {
-      const connection = await this.context.pool.dial(address);
       let index: number | undefined;
       const onIndex = (last: number): void => {
         index = last;
       };
-      const source = { connection, address, database: this.name, onIndex };
-      await receiveBackup(source, () => Promise.resolve(place), call, this.context.random);
+      const connect = async (): Promise<BackupSource> => {
+        const connection = await this.context.pool.dial(address);
+        return { connection, address, database: this.name, onIndex };
+      };
+      await receiveBackup(connect, () => Promise.resolve(place), call, this.context.random);
       if (index !== undefined) return index;
       throw new QuorateError('PROTOCOL', `${address} sent a database without its log index`);
     } finally {
