@@ -5,7 +5,12 @@ export { withLeaderContacts } from './leader-contacts.ts';
 export { leaderEvidence } from './leader-evidence.ts';
 export { diagnoseLeaderless } from './leaderless.ts';
 export { memberFacts } from './member-facts.ts';
-export { copyReadiness, instanceReadiness, nodeReadiness } from './node-readiness.ts';
+export {
+  copyReadiness,
+  instanceReadiness,
+  nodeReadiness,
+  RELAY_PROBE_MS,
+} from './node-readiness.ts';
 export { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 export type { ReplicaHealth } from './replicas.ts';
 export { resourceWarnings } from './resource-warnings.ts';

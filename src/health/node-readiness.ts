@@ -4,6 +4,8 @@ import { conditionOf, conditionText, type HealthFacts } from '../common/cluster/
 
 /** A spare looks for the leader only every few seconds, and waits for silent members then, so its evidence is older. */
 const SPARE_EXTRA_MS = 8_000;
+/** How long a health check of a cut-off node waits for the leader's answer through a relay. Probes often allow 1 s. */
+export const RELAY_PROBE_MS = 600;
 
 /** Returns whether a node can answer queries, and whether it is healthy, so that the next node can be restarted. */
 export function nodeReadiness(

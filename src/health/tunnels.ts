@@ -1,5 +1,5 @@
-import type { StatusReport } from '../client/index.ts';
 import { isLoopback, type Member, parseAddress } from '../common/base/index.ts';
+import { knownMembers } from '../common/cluster/index.ts';
 import type { StatusReply } from './status-reply.ts';
 
 /** Returns the members that those nodes list which have answered at another port than their own. */
@@ -7,7 +7,9 @@ export function behindTunnels(answers: ReadonlyMap<string, StatusReply>): readon
   return [...answers].flatMap(([dialled, answer]) => {
     if (answer.kind !== 'state') return [];
     const { state } = answer;
-    return parseAddress(dialled).port === parseAddress(state.address).port ? [] : membersOf(state);
+    return parseAddress(dialled).port === parseAddress(state.address).port
+      ? []
+      : knownMembers(state);
   });
 }
 
@@ -23,11 +25,7 @@ export function withoutStranger(
   const isListed = tunnelled.some((member) => member.address === address);
   if (answer.kind !== 'state' || !isListed || !isLoopback(parseAddress(address).host))
     return answer;
-  const ids = [answer.state, ...membersOf(answer.state)].map(({ id }) => id);
+  const ids = [answer.state, ...knownMembers(answer.state)].map(({ id }) => id);
   if (tunnelled.some(({ id }) => ids.includes(id))) return answer;
   return { kind: 'none', reason: 'on this host, another node has its address', isUnreached: true };
-}
-
-function membersOf({ members, membersAtLeader }: StatusReport): readonly Member[] {
-  return membersAtLeader ?? members;
 }

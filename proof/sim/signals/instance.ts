@@ -1,7 +1,7 @@
 import { RoleManager } from '../../../src/app/index.ts';
 import { type Client, createClient, type Database } from '../../../src/client/index.ts';
 import { type Readiness, whyNotReady } from '../../../src/common/base/index.ts';
-import { instanceReadiness, nodeReadiness } from '../../../src/health/index.ts';
+import { instanceReadiness, nodeReadiness, RELAY_PROBE_MS } from '../../../src/health/index.ts';
 import type { Trial } from '../profile/trial.ts';
 import { expectQuorateError } from '../workloads/index.ts';
 import type { SimulatedProcess, StartedNode } from '../world/process.ts';
@@ -12,7 +12,6 @@ import { PROBED_DATABASE, WRITE } from './probes.ts';
 /** Longest pause between two writes of an instance under light load. */
 const LIGHT_PAUSE_MS = 2_000;
 const DIAL_MS = 1_000;
-const RELAY_PROBE_MS = 600;
 
 /** An instance of an application, put together around one life of its node as `startNode` does it. */
 export class Instance {

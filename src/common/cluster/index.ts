@@ -1,5 +1,6 @@
 export * from './archive-comparison.ts';
 export * from './changed-databases.ts';
+export * from './known-members.ts';
 export * from './member-health.ts';
 export * from './raft-configuration-codec.ts';
 export * from './raft-messages.ts';

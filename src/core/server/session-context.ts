@@ -10,6 +10,9 @@ import {
 import type { RelayRequest } from '../../common/wire/index.ts';
 import type { Caller, NodeRequest, NodeServices, RelayCounts } from '../node/index.ts';
 
+/** Long enough for the subject and fingerprint of a certificate, by which an HTTP port or a relay names its client. */
+export const CLIENT_NAME_MAX = 500;
+
 /** The function that frees what was taken of a share, or why it did not fit. */
 export type ShareEntry = (() => void) | RequestFailure;
 

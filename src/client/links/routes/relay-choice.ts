@@ -7,8 +7,12 @@ const MET_MAX = 64;
 /** What the last direct connection to an address has shown of the node there. */
 interface Met {
   readonly mayRelay: boolean;
-  /** The node has another address of its own, as behind a forwarded port or a load balancer. */
   readonly isForwarded: boolean;
+}
+
+/** Whether the node has another address than the one that was dialled, as behind a forwarded port or a load balancer. */
+export function isForwarded(link: Link): boolean {
+  return link instanceof ExtensionLink && !sameAddress(link.nodeAddress, link.address);
 }
 
 /** Knows which nodes a client can ask for a relay. */
@@ -25,11 +29,9 @@ export class RelayChoice {
 
   /** Call this with each new direct connection to another host. */
   met(link: Link): void {
-    const isForwarded =
-      link instanceof ExtensionLink && !sameAddress(link.nodeAddress, link.address);
     // During an upgrade, the next node behind a load balancer may relay although this one does not.
-    const mayRelay = link.canRelay === true || isForwarded;
-    setNewest(this.#met, link.address, { mayRelay, isForwarded }, MET_MAX);
+    const mayRelay = link.canRelay === true || isForwarded(link);
+    setNewest(this.#met, link.address, { mayRelay, isForwarded: isForwarded(link) }, MET_MAX);
   }
 
   /** Whether the next connection to this address may reach another node than the last one. */

@@ -6,6 +6,7 @@ import {
   messageOf,
   sameAddress,
 } from '../../../common/base/index.ts';
+import { knownMembers } from '../../../common/cluster/index.ts';
 import { type RelayRequest, relayHandshake } from '../../../common/wire/index.ts';
 import { STOPPING } from '../extension/extension-call.ts';
 import { NOT_ADMITTED, OUTPUT_HIGH_BYTES } from '../session-context.ts';
@@ -42,8 +43,7 @@ export class Relay {
   /** Connects the client to the member at `address`. Any other address is refused without being dialled (S23). */
   async serve(client: Asker, address: string): Promise<void> {
     const own = this.#context.services.status();
-    const members = own.membersAtLeader ?? own.members;
-    const member = members.find((each) => sameAddress(each.address, address));
+    const member = knownMembers(own).find((each) => sameAddress(each.address, address));
     if (client.connection.relay !== undefined) return client.refuse(ALREADY_RELAYED);
     if (this.#isStopping) return client.refuse(STOPPING);
     if (member === undefined)

@@ -4,10 +4,8 @@ import {
   type NodeId,
   printable,
 } from '../../../common/base/index.ts';
+import { CLIENT_NAME_MAX } from '../session-context.ts';
 import type { Request } from './relay-context.ts';
-
-/** Long enough for the subject and fingerprint of a certificate. */
-const NAME_MAX = 500;
 
 /** The connection from a relay, with the address and certificate of its client in place of the relay's own. */
 export class RelayedConnection implements Connection {
@@ -20,8 +18,8 @@ export class RelayedConnection implements Connection {
   /** `relayName` is for the log, since anybody who has a certificate can vouch for a client. */
   constructor(inner: Connection, request: Request<'relayed'>, relayName: string) {
     this.#inner = inner;
-    this.remoteAddress = printable(request.remoteAddress.slice(0, NAME_MAX));
-    this.certificate = request.certificate.slice(0, NAME_MAX) || undefined;
+    this.remoteAddress = printable(request.remoteAddress.slice(0, CLIENT_NAME_MAX));
+    this.certificate = request.certificate.slice(0, CLIENT_NAME_MAX) || undefined;
     this.isAnonymous = request.isAnonymous;
     this.relay = { id: request.by, name: relayName };
   }
