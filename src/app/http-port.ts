@@ -38,6 +38,7 @@ export class HttpPort {
     tls: LiveCredentials | undefined,
     logger: Logger,
     measurements: () => Promise<NodeMeasurements>,
+    inOwnTerms: (message: string) => string,
   ): Promise<HttpPort | undefined> {
     const { http, limits } = options;
     if (http === undefined) return undefined;
@@ -54,6 +55,7 @@ export class HttpPort {
       client: () => port.#node.client,
       nodeAddress: () => port.#node.address,
       tlsFlags: tlsPlaceholders(options.tls),
+      inOwnTerms,
       startingWork: (address) => startingWork(address, tls),
       pageFile: (name) => shippedFile(`../dashboard/page/${name}`),
       readiness: () => port.#readiness(),

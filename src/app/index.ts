@@ -1,4 +1,10 @@
-export { makeTemporary, systemClock, timeLimit } from '../common/platform/index.ts';
+export {
+  directoryUser,
+  makeTemporary,
+  onStopSignal,
+  systemClock,
+  timeLimit,
+} from '../common/platform/index.ts';
 export { missingText } from '../core/offline/index.ts';
 export { directoryAddress } from '../host/index.ts';
 export { type ClusterClient, openClient } from './cluster-client.ts';
@@ -18,10 +24,12 @@ export { importModule } from './files/import-module.ts';
 export { migrationFiles, migrationsFromFolder } from './files/migration-files.ts';
 export { type ColumnOrigin, columnOrigins, DEFINITIONS } from './in-process/column-origins.ts';
 export { LeasedReader, type SharedReplica } from './in-process/leased-reader.ts';
-export { checkStandardError, recordText } from './logging.ts';
+export { recordText } from './logging.ts';
 export { RoleManager } from './members/role-manager.ts';
 export { DEFAULT_DIRECTORY, readNodeOptions } from './node-options/declarations.ts';
 export { flagsIn } from './node-options/flags.ts';
+export { lineSink, logFormatOf } from './node-options/log-lines.ts';
+export { inTermsOf } from './node-options/remedies.ts';
 export { openConfiguredClient } from './open/configured-client.ts';
 export { startConfiguredNode, takeOverNode } from './open/configured-node.ts';
 export type { LogRecord, NodeOptions, QuorateNode, ReplicaOptions, S3Options } from './options.ts';
@@ -38,3 +46,4 @@ export {
   variablesOf,
 } from './variables/cluster-variables.ts';
 export { NODE_VARIABLES } from './variables/node-variables.ts';
+export { unknownVariableWarnings } from './variables/unknown-variables.ts';

@@ -114,7 +114,7 @@ function lostDataMessage(
   return (
     `not creating an empty cluster: ${options.dir} has no data, but ${to} has ${evidence}. ` +
     'If the data directory still exists, correct its path or mount its disk. ' +
-    'To start anew without that data, move those backups away, or choose another destination (--backup-to, backup.to or QUORATE_BACKUP_TO). ' +
+    'To start anew without that data, move those backups away, or choose another destination in backup.to (--backup-to). ' +
     `To restore the data, run this on ONE host, and then start all nodes again: ${shellCommand`quorate restore ${flags} ${to}`}`
   );
 }

@@ -31,5 +31,5 @@ export async function startNode(
  */
 export async function startNode(options: AnyNodeOptions): Promise<QuorateNode>;
 export function startNode(given: AnyNodeOptions): Promise<QuorateNode> {
-  return startWatchingNode(given, []);
+  return startWatchingNode(given, { configuredBy: 'options' });
 }

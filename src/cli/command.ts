@@ -1,8 +1,7 @@
 import { parseArgs } from 'node:util';
-import { isError } from '../common/base/index.ts';
+import { isError, nearest } from '../common/base/index.ts';
 import { CommandInput, type Options, parseConfig, UsageError } from '../settings/index.ts';
 import type { Row } from './terminal/line-wrapping.ts';
-import { nearest } from './terminal/nearest.ts';
 
 /** Options that the help lists under one heading. */
 export interface OptionGroup {

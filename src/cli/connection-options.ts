@@ -35,12 +35,12 @@ export function connectionOf(input: CommandInput): Connection {
 }
 
 /**
- * Like `connectionOf`, but --servers defaults to the address of a local `quorate start`. That may be the wrong cluster,
- * so use this only for commands that are read-only by default, such as `status` and `shell`.
+ * Like `connectionOf`, but --servers defaults to `local`, or the address of a plain `quorate start`. That may be the
+ * wrong cluster, so use this only for commands that are read-only by default, such as `status` and `shell`.
  */
-export function connectionOrLocal(input: CommandInput): Connection {
+export function connectionOrLocal(input: CommandInput, local?: string): Connection {
   if (input.has('servers')) return connectionOf(input);
-  return { servers: [DEFAULT_ADDRESS], ...credentialsOf(input) };
+  return { servers: [local ?? DEFAULT_ADDRESS], ...credentialsOf(input) };
 }
 
 function credentialsOf(input: CommandInput): Omit<Connection, 'servers'> {

@@ -1,6 +1,5 @@
-import { printable, QuorateError } from '../common/base/index.ts';
+import { nearest, printable, QuorateError } from '../common/base/index.ts';
 import type { ClusterDatabase } from '../migrations/index.ts';
-import { nearest } from './terminal/nearest.ts';
 
 /** Short timeout for requests whose only purpose is a hint to the user, such as "there is no database X yet". */
 const HINT_MS = 2_000;

@@ -47,10 +47,10 @@ export function namesCluster(environment: Environment): boolean {
 /** A node that has started before the application loaded its `.env` would lack its backups or its encryption. */
 export function refuseLateVariables({ variables }: Settings, environment: Environment): void {
   const now = variablesOf(environment);
-  const late = NODE_VARIABLES.find(({ name }) => name in now && !(name in variables));
+  const late = NODE_VARIABLES.find(({ variable }) => variable in now && !(variable in variables));
   if (late === undefined) return;
   throw invalid(
-    `${late.name} was set after the other variables had been read, so it has no effect: set it together with QUORATE_DIR`,
+    `${late.variable} was set after the other variables had been read, so it has no effect: set it together with QUORATE_DIR`,
   );
 }
 

@@ -12,6 +12,7 @@ export {
   RELAY_PROBE_MS,
 } from './node-readiness.ts';
 export { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
+export { configuredByOf } from './replacement.ts';
 export type { ReplicaHealth } from './replicas.ts';
 export { resourceWarnings } from './resource-warnings.ts';
 export { foreignAddresses, splitBrainWarning } from './split-brain.ts';

@@ -1,5 +1,6 @@
 import type { StatusReport } from '../client/index.ts';
 import { shellCommand } from '../common/base/index.ts';
+import type { ConfiguredBy } from '../common/metrics/index.ts';
 import { inferredFlags } from './compat/flags-up-to-build-4.ts';
 
 /** A flag with at most one plain value. Operators paste the command into a shell, so anything else is left out. */
@@ -23,6 +24,14 @@ export function replacementFlags(states: readonly StatusReport[]): readonly stri
     if (!byName.has(name)) byName.set(name, file === undefined ? flag : `${name} ${file}`);
   }
   return [...byName.values()];
+}
+
+/** Returns how the members get their settings. If they differ or do not say, remedies name the flags. */
+export function configuredByOf(states: readonly StatusReport[]): ConfiguredBy {
+  const members = states.filter(({ replica }) => replica === undefined);
+  const ways = new Set(members.map(({ profile }) => profile?.configuredBy));
+  const [only] = ways;
+  return ways.size === 1 && (only === 'variables' || only === 'options') ? only : 'flags';
 }
 
 /** The flags of a node that a restore needs to read its backups. */

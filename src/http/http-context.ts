@@ -17,6 +17,8 @@ export interface NodeAccess {
   readonly nodeAddress: () => string;
   /** The flags with which a command that the dashboard suggests reaches the cluster. See `tlsPlaceholders`. */
   readonly tlsFlags: readonly string[];
+  /** Makes a remedy name the settings as this node gets them: by flag, variable or option. */
+  readonly inOwnTerms: (message: string) => string;
   /** Asks another node, which is still starting up, for the progress of its startup tasks. */
   readonly startingWork: AskStarting;
   readonly readiness: () => Promise<Readiness>;

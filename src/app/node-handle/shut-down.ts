@@ -1,7 +1,7 @@
 import process from 'node:process';
 import type { Database } from '../../client/public.ts';
 import { withResolvers } from '../../common/base/index.ts';
-import { sleep, systemClock } from '../../common/platform/index.ts';
+import { onStopSignal, sleep, systemClock } from '../../common/platform/index.ts';
 import type { QuorateNode } from '../options.ts';
 import { drainable } from './draining-server.ts';
 
@@ -19,7 +19,7 @@ export interface ApplicationServer {
  * never sent anything close at once, unless they are less than a second old. Event streams (`text/event-stream`) are
  * ended, so that their clients connect to another instance. So are WebSockets, after a second and the last request. Then
  * the node closes and hands over its leadership, and the process exits with code 0. A second signal ends the process at
- * once.
+ * once, unless it comes within a second: npm passes on a signal that its child has also received.
  *
  * If the node stops by itself, as after a disk failure, the process exits with code 1, so that it gets restarted. An
  * application with further things to close should handle the signals itself, and call `node.close()` last.
@@ -35,8 +35,7 @@ export function shutDownOnSignal(
   let exitCode = 0;
   const drain = server && drainable(server);
   const begin = withResolvers<void>();
-  const onSignal = (): void => begin.resolve();
-  process.on('SIGTERM', onSignal).on('SIGINT', onSignal);
+  const release = onStopSignal(() => begin.resolve());
   if (!('query' in node)) {
     node.on('stopped', () => {
       exitCode = 1;
@@ -44,7 +43,7 @@ export function shutDownOnSignal(
     });
   }
   void begin.promise.then(async () => {
-    process.off('SIGTERM', onSignal).off('SIGINT', onSignal);
+    release();
     // The node closes after the last response, since writes in progress could otherwise end with an unknown outcome.
     if (drain !== undefined) await Promise.race([drain(), sleep(systemClock, REQUESTS_MS)]);
     await ('query' in node ? node.close() : node.close({ handover: exitCode === 0 }));

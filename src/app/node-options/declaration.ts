@@ -9,6 +9,7 @@ export type HelpSection =
   | 'security'
   | 'http'
   | 'backups'
+  | 'logging'
   | 'manual'
   | 'tuning'
   | 'limits';
@@ -24,8 +25,12 @@ export interface OptionDeclaration<T> {
   readonly flags?: { readonly [Section in HelpSection]?: Options };
   /** Reads the option from its flags. Throws UsageError. */
   readonly read?: (input: CommandInput) => T;
-  /** Whether a node inside an unchanged application takes the flags from variables: `QUORATE_HTTP` for `--http`. */
-  readonly hasVariables?: true;
+  /**
+   * A node inside an application takes each flag from a variable, such as `QUORATE_HTTP` for `--http`. A client ignores
+   * them, so that all instances can share one environment. With 'need a node' it refuses them, since it would silently
+   * lack a port, backups or encryption. With 'none' there are no variables.
+   */
+  readonly variables?: 'need a node' | 'none';
   /**
    * The flags that a replacement for this node needs. `true` stands for a flag without a value, and `false` or
    * undefined for one that is not set. Words in capitals stand for values that are secret or differ between hosts.

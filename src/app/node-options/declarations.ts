@@ -23,6 +23,7 @@ import { wantedRoles } from '../members/wanted-roles.ts';
 import type { NodeOptions } from '../options.ts';
 import { PAGE_MEMORY_MIN } from '../threads/page-memory.ts';
 import type { OptionDeclaration } from './declaration.ts';
+import { LOG_OPTIONS } from './log-lines.ts';
 import {
   ADDRESS,
   ADDRESSES,
@@ -63,7 +64,7 @@ export const DECLARATIONS: {
       },
     },
     read: (input) => input.has('accept-tokens'),
-    hasVariables: true,
+    variables: 'need a node',
     replacement: ({ acceptTokens }) => ({ '--accept-tokens': acceptTokens }),
     shared: ({ acceptTokens = false }) => ({ '--accept-tokens': acceptTokens }),
   },
@@ -81,7 +82,7 @@ export const DECLARATIONS: {
   encryptionKey: {
     rule: KEY,
     flags: { security: KEY_FILE_OPTION },
-    hasVariables: true,
+    variables: 'need a node',
     replacement: ({ encryptionKey }) => ({ '--key-file': encryptionKey && 'FILE' }),
   },
   encrypt: {
@@ -93,7 +94,7 @@ export const DECLARATIONS: {
       },
     },
     read: (input) => input.has('encrypt'),
-    hasVariables: true,
+    variables: 'need a node',
   },
   peers: {
     rule: ADDRESSES,
@@ -120,7 +121,7 @@ export const DECLARATIONS: {
       },
     },
     read: (input) => input.has('replica') || undefined,
-    hasVariables: true,
+    variables: 'need a node',
   },
   dir: {
     rule: TEXT,
@@ -142,7 +143,7 @@ export const DECLARATIONS: {
     rule: ADDRESS,
     flags: { node: { '--bind HOST:PORT': 'address to listen on; default: --address' } },
     read: (input) => input.parsed('bind', checkAddress),
-    hasVariables: true,
+    variables: 'need a node',
     replacement: ({ bind }) => ({ '--bind': bind && 'HOST:PORT' }),
   },
   moved: {
@@ -216,7 +217,6 @@ export const DECLARATIONS: {
       },
     },
     read: (input) => input.quantity('election-timeout'),
-    hasVariables: true,
     replacement: ({ electionTimeoutMs }) => ({ '--election-timeout': electionTimeoutMs }),
     shared: (options) => ({ '--election-timeout': timersOf(options).electionTimeoutMs }),
   },
@@ -276,6 +276,8 @@ export const DECLARATIONS: {
       },
     },
     read: (input) => input.choice('threads', ['on', 'off']) !== 'off',
+    // When the application exits, its node hands over the leadership from another thread.
+    variables: 'none',
   },
   memoryBytes: {
     rule: atLeast(PAGE_MEMORY_MIN, `a number of bytes, ${PAGE_MEMORY_MIN} (32 MiB) or more`),
@@ -326,7 +328,7 @@ export const DECLARATIONS: {
     rule: ["{ address: 'HOST:PORT' }", isObject],
     flags: { http: HTTP_OPTIONS },
     read: httpOf,
-    hasVariables: true,
+    variables: 'need a node',
     replacement: ({ http }) =>
       http && {
         '--http': 'HOST:PORT',
@@ -341,7 +343,7 @@ export const DECLARATIONS: {
     rule: ["{ everyMs, to: DIRECTORY or 's3://BUCKET/PREFIX' }", isObject],
     flags: { backups: BACKUP_OPTIONS },
     read: backupOf,
-    hasVariables: true,
+    variables: 'need a node',
     replacement: ({ backup }) =>
       backup && {
         '--backup-every': durationText(backup.everyMs),
@@ -364,7 +366,7 @@ export const DECLARATIONS: {
   weight: { rule: COUNT },
   rows: { rule: oneWord('indexed', 'plain') },
   signal: { rule: SIGNAL },
-  log: { rule: A_FUNCTION },
+  log: { rule: A_FUNCTION, flags: { logging: LOG_OPTIONS } },
   temporary: { rule: BOOLEAN },
 };
 

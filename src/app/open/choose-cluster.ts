@@ -7,6 +7,7 @@ import {
   NODE_ONLY,
   variablesOf,
 } from '../variables/cluster-variables.ts';
+import { unknownVariableWarnings } from '../variables/unknown-variables.ts';
 import { refuseDataInBuild } from './build-output.ts';
 import { openConfiguredClient } from './configured-client.ts';
 import { startConfiguredNode } from './configured-node.ts';
@@ -31,13 +32,14 @@ For a cluster that runs elsewhere (add QUORATE_REPLICA=1 to read from a replica 
 
 /** Opens the node or client that the variables ask for. No missing variable gives an instance a database of its own. */
 export async function openCluster(environment: Environment): Promise<ProcessCluster> {
+  for (const warning of unknownVariableWarnings(environment)) log('warn', warning);
   const variables = variablesOf(environment);
   if (LOCATIONS.some((name) => name in variables)) return await openConfigured(environment);
   if (environment.NODE_ENV === 'development') return await openDevelopmentCluster(environment);
   // An unset NODE_ENV does not mean development, since service managers set none.
   if (environment.NODE_ENV !== 'test') throw new QuorateError('OPTIONS', NOT_CONFIGURED);
   log('warn', 'NODE_ENV is test, so the database is in memory, and is lost when it is closed');
-  return clusterOfNode(await startWatchingNode({ temporary: true }, []));
+  return clusterOfNode(await startWatchingNode({ temporary: true }, { configuredBy: 'variables' }));
 }
 
 async function openConfigured(environment: Environment): Promise<ProcessCluster> {
@@ -48,7 +50,7 @@ async function openConfigured(environment: Environment): Promise<ProcessCluster>
     const replica = await startConfiguredNode(node, variables);
     return replica ? clusterOfMember(replica) : clusterOfClient(openConfiguredClient(settings));
   }
-  if (node.peers === undefined) {
+  if ((node.peers ?? node.join) === undefined && node.start === 'auto') {
     throw new QuorateError(
       'OPTIONS',
       `QUORATE_PEERS is not set, so each instance would have its own data. List the addresses of all nodes in it. If this is the only one, set QUORATE_PEERS=${node.address}`,

@@ -4,12 +4,14 @@ import { watchCredentials } from '../credentials/watched-credentials.ts';
 import { loggerFor } from '../logging.ts';
 import { certificateSource } from '../variables/certificate-files.ts';
 import type { ClusterSettings } from '../variables/cluster-variables.ts';
+import { logSinkOf } from '../variables/node-variables.ts';
 
 /** Opens the client that the variables describe. It reloads its certificates when their files change. */
 export function openConfiguredClient(
   { servers, tls, token, variables }: ClusterSettings,
-  options: Pick<ClientSettings, 'log' | 'keepsAlive'> = {},
+  given: Pick<ClientSettings, 'log' | 'keepsAlive'> = {},
 ): ClusterClient {
+  const options = { ...given, log: logSinkOf(variables) ?? given.log };
   if (tls === undefined) return openClient({ ...options, servers });
   const credentials = new LiveCredentials(tls);
   const client = openClient({ ...options, servers, tls, token, credentials });

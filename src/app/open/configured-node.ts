@@ -1,12 +1,6 @@
 /* The node that the variables describe. An application and its scripts have the same variables, and only one can run it. */
 
-import {
-  codeOf,
-  isLoopback,
-  messageOf,
-  parseAddress,
-  QuorateError,
-} from '../../common/base/index.ts';
+import { codeOf, messageOf } from '../../common/base/index.ts';
 import { directoryUser, sleep, systemClock } from '../../common/platform/index.ts';
 import type { SharedReplica } from '../in-process/leased-reader.ts';
 import { loggerFor } from '../logging.ts';
@@ -17,7 +11,7 @@ import type {
   NodeSettings,
   ReplicaSettings,
 } from '../variables/cluster-variables.ts';
-import { tokenSources } from '../variables/node-variables.ts';
+import { logSinkOf, tokenSources } from '../variables/node-variables.ts';
 
 /** How often a process looks whether another has the data directory, in ms. */
 export const DIRECTORY_POLL_MS = 500;
@@ -34,19 +28,16 @@ export async function startConfiguredNode(
   share?: (replica: SharedReplica) => void,
 ): Promise<WatchingNode | undefined> {
   const certificates = node.tls === undefined ? [] : [certificateSource(variables, node.tls)];
+  const sources = [...certificates, ...tokenSources(variables, node)];
+  const options = { ...node, log: logSinkOf(variables) ?? node.log };
   try {
-    return await startWatchingNode(
-      node,
-      [...certificates, ...tokenSources(variables, node)],
-      share,
-    );
+    return await startWatchingNode(options, { configuredBy: 'variables', sources, share });
   } catch (error) {
     const code = codeOf(error);
     if (code === 'DIRECTORY_LOCKED') return undefined;
-    if (code === 'INSECURE') requireTls(node);
     if (code !== 'ADDRESS_IN_USE') throw error;
     if (node.replica) {
-      const log = loggerFor(node.log);
+      const log = loggerFor(options.log);
       // A script beside the application gets the same results as a client.
       log('warn', `this process runs no replica, and reads from the members: ${messageOf(error)}`);
       return undefined;
@@ -55,17 +46,6 @@ export async function startConfiguredNode(
     if (node.http !== undefined && (await getsLocked(node))) return undefined;
     throw error;
   }
-}
-
-/** Throws the node's refusal of an exposed address in terms of the variables. */
-function requireTls({ address, bind, tls, join }: NodeSettings | ReplicaSettings): void {
-  const named = { QUORATE_BIND: bind, QUORATE_ADDRESS: address, 'the first member': join?.[0] };
-  const [name, value] = Object.entries(named).find(([, each]) => each !== undefined) ?? [];
-  if (tls !== undefined || value === undefined || isLoopback(parseAddress(value).host)) return;
-  throw new QuorateError(
-    'INSECURE',
-    `${name} (${value}) is not a loopback address, so the node needs TLS: set QUORATE_CERT and QUORATE_KEY`,
-  );
 }
 
 async function getsLocked({ dir, signal }: NodeSettings): Promise<boolean> {

@@ -1,13 +1,26 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { schemaAccess } from '../../client/index.ts';
 import type { Database, SchemaOptions, StatementEvent } from '../../client/public.ts';
-import { codeOf, messageOf, TaskQueue } from '../../common/base/index.ts';
+import {
+  codeOf,
+  messageOf,
+  QuorateError,
+  shellCommand,
+  TaskQueue,
+} from '../../common/base/index.ts';
 import { migrationsFromFolder } from '../files/migration-files.ts';
+import type { OpenOptions } from './open-options.ts';
 import { log } from './process-cluster.ts';
 
 const STATEMENTS = 'quorate:statement';
 /** SQLite has no result codes for these errors. */
 const MISSING_NAME = /no such (?:column|table)|has no column/;
+/** The database has migrations that the folder lacks, or has them in another version or order. */
+const OF_ANOTHER_BRANCH: readonly string[] = [
+  'SCHEMA_TOO_NEW',
+  'SCHEMA_DIVERGED',
+  'MIGRATION_OUT_OF_ORDER',
+];
 /** A developer does not want to wait for a forgotten script with older code. */
 // biome-ignore lint/suspicious/noThenProperty: the name of the option
 const IMPATIENT: SchemaOptions['policy'] = { lagging: { waitMs: 1, then: 'exclude' } };
@@ -20,17 +33,17 @@ const IMPATIENT: SchemaOptions['policy'] = { lagging: { waitMs: 1, then: 'exclud
 export class DevelopmentMigrations {
   readonly #database: Database;
   readonly #folder: string;
-  readonly #release: string | undefined;
+  readonly #options: OpenOptions;
   readonly #queue = new TaskQueue();
   /** Identifies the migrations that the database handle has declared. */
   #declared: string | undefined;
   #pending = 0;
   #isClosed = false;
 
-  constructor(database: Database, folder: string, release: string | undefined) {
+  constructor(database: Database, folder: string, options: OpenOptions) {
     this.#database = database;
     this.#folder = folder;
-    this.#release = release;
+    this.#options = options;
     subscribe(STATEMENTS, this.#onStatement);
   }
 
@@ -51,7 +64,7 @@ export class DevelopmentMigrations {
 
   async #apply(): Promise<void> {
     const database = this.#database;
-    const migrations = await migrationsFromFolder(this.#folder);
+    const migrations = await migrationsFromFolder(this.#folder, this.#options);
     const content = migrations.program.digest + migrations.repeatable;
     if (content !== this.#declared) {
       // The handle stays the same, since modules that were not reloaded still have it.
@@ -59,12 +72,30 @@ export class DevelopmentMigrations {
       if (this.#isClosed) return;
       schemaAccess(database).joinMigrations({
         migrations,
-        release: this.#release,
+        release: this.#options.release,
         policy: IMPATIENT,
       });
       this.#declared = content;
     }
-    await database.schema?.ready();
+    await database.schema?.ready().catch((error: unknown) => {
+      throw OF_ANOTHER_BRANCH.includes(codeOf(error)) ? this.#withReset(error) : error;
+    });
+  }
+
+  #withReset(error: unknown): QuorateError {
+    const { format, gaps, lenientUntil, namespace } = this.#options;
+    const flags = [
+      ...(format === undefined || format === 'auto' ? [] : ['--format', format]),
+      ...(gaps ? ['--gaps'] : []),
+      ...(lenientUntil === undefined ? [] : ['--lenient-until', lenientUntil]),
+      ...(namespace === undefined ? [] : ['-n', namespace]),
+    ];
+    const command = shellCommand`npx quorate migrate redo --reset -m ${this.#folder} -d ${this.#database.name} ${flags}`;
+    return new QuorateError(
+      codeOf(error),
+      `${messageOf(error)}\nAfter a switch of branches, you can delete the development database with all its rows, and build it anew. Stop the application, and run: ${command}`,
+      { cause: error },
+    );
   }
 
   readonly #onStatement = (event: unknown): void => {

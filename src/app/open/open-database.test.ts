@@ -180,3 +180,14 @@ test('Drizzle refuses a bare Date, unless it has the defaults of a driver', asyn
   expect(await drizzle({ database, driverDefaults: true }).all(query)).toEqual([{ at: 7 }]);
   expect(await drizzle({ database, strictDates: false }).all(query)).toEqual([{ at: 7 }]);
 });
+
+test('it takes the options of migrationsFromFolder', async () => {
+  const folder = directoryForTest('gaps');
+  writeFileSync(join(folder, '0001_item.sql'), 'CREATE TABLE item (name TEXT);');
+  writeFileSync(join(folder, '0003_lamp.sql'), 'INSERT INTO item VALUES ("lamp");');
+  const options = { name: 'old', migrations: folder };
+  await expect(openDatabase(options)).rejects.toMatchObject({ code: 'MIGRATION_GAP' });
+  await using database = await openDatabase({ ...options, gaps: true, lenientUntil: '0003_lamp' });
+  expect(await database.query('select name from item')).toEqual([{ name: 'lamp' }]);
+  expect(await openDatabase({ lenientUntil: '0003_lamp', gaps: true, ...options })).toBe(database);
+});

@@ -18,13 +18,18 @@ const ARGUMENT: OptionRule = [
   "an object, such as { name: 'shop', migrations: 'migrations' }",
   (value) => typeof value === 'object' && value !== null,
 ];
-/** The last three are checked where `startNode` and `connect` check them. */
+/** The others are checked where `startNode`, `connect` and `migrationsFromFolder` check them. */
 const RULES: OptionRules<OpenOptions> = {
   name: ['the name of the database', isText],
   migrations: ['the path of a folder', (value) => value === undefined || isText(value)],
   consistency: ANYTHING,
   release: ANYTHING,
   policy: ANYTHING,
+  format: ANYTHING,
+  handle: ANYTHING,
+  namespace: ANYTHING,
+  gaps: ANYTHING,
+  lenientUntil: ANYTHING,
 };
 
 /**

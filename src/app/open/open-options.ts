@@ -1,11 +1,12 @@
 import type { Database, DatabaseOptions, SchemaOptions } from '../../client/public.ts';
 import type { Readiness } from '../../common/base/public.ts';
+import type { MigrationsFromFolderOptions } from '../files/migration-files.ts';
 
 /** Options of `openDatabase`. All calls of a process that name one database must give the same options. */
-export interface OpenOptions {
+export interface OpenOptions extends MigrationsFromFolderOptions {
   /** Name of the database. */
   readonly name: string;
-  /** A folder of migration files, relative to the working directory. It is read as by `migrationsFromFolder`. */
+  /** A folder of migration files, relative to the working directory. It is read by `migrationsFromFolder`, with the options of that function. */
   readonly migrations?: string | undefined;
   /** The consistency level of reads. Default 'linearizable'. The variable QUORATE_CONSISTENCY overrides it. */
   readonly consistency?: DatabaseOptions['consistency'];

@@ -16,13 +16,21 @@ import { systemClock } from '../../common/platform/index.ts';
 import { asOperator } from '../../migrations/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { loggerFor } from '../logging.ts';
+import { inTermsOf } from '../node-options/remedies.ts';
 import type { WatchingNode } from '../running-node.ts';
+import { variablesOf } from '../variables/cluster-variables.ts';
+import { logSinkOf } from '../variables/node-variables.ts';
+import { endAfterFailure } from './failed-node.ts';
 
 /** Time limit of a health check, in ms. It outlasts an ordinary failover. */
 export const PROBE_MS = 2_000;
 const RETRY_MS = 100;
 
-export const log: Logger = loggerFor();
+/** Logs what `openDatabase` itself has to say, where the node logs. */
+export const log: Logger = (level, message, fields) => {
+  const logger = loggerFor(logSinkOf(variablesOf(process.env)));
+  logger(level, inTermsOf('variables', message), fields);
+};
 
 /** The one node or client behind all calls of `openDatabase` in a process. */
 export interface ProcessCluster {
@@ -64,8 +72,7 @@ export function clusterOfMember(node: WatchingNode): ProcessCluster {
     if (hasFailed) return;
     hasFailed = true;
     log('error', `ending this process, because its node has stopped: ${reason}`);
-    // A real SIGTERM without a handler would look like a clean stop to a service manager.
-    if (!process.emit('SIGTERM', 'SIGTERM')) process.exit(1);
+    endAfterFailure();
   });
   const close = async (): Promise<void> => {
     await node.close({ handover: !hasFailed });

@@ -13,9 +13,12 @@ import {
 } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { migrationsFromFolder } from '../files/migration-files.ts';
+import { errorInTermsOf } from '../node-options/remedies.ts';
 import { consistencyOf, variablesOf } from '../variables/cluster-variables.ts';
 import { openCluster } from './choose-cluster.ts';
+import { replacingJobs } from './development-jobs.ts';
 import { DevelopmentMigrations } from './development-migrations.ts';
+import { withMigrationNotice } from './migration-notice.ts';
 import type { ApplicationDatabase, OpenOptions } from './open-options.ts';
 import type { ProcessCluster } from './process-cluster.ts';
 
@@ -35,8 +38,10 @@ export class ProcessDatabases {
   #users = 0;
 
   async open(options: OpenOptions): Promise<ApplicationDatabase> {
-    const { name, migrations, consistency, release, policy } = options;
-    const key = JSON.stringify({ migrations, consistency, release, policy });
+    const { name, ...settings } = options;
+    // Functions are left out, since a hot reload makes new ones.
+    const sorted = Object.entries(settings).toSorted(([one], [other]) => (one < other ? -1 : 1));
+    const key = JSON.stringify(Object.fromEntries(sorted));
     const known = this.#byName.get(name);
     if (known === undefined) {
       const opened = this.#open(options);
@@ -60,7 +65,8 @@ export class ProcessDatabases {
     const { name, migrations: folder, release, policy } = options;
     const consistency = consistencyOf(variablesOf(process.env)) ?? options.consistency;
     // This comes first, so that a missing folder leaves no data directory behind.
-    const migrations = folder === undefined ? undefined : await migrationsFromFolder(folder);
+    const migrations =
+      folder === undefined ? undefined : await migrationsFromFolder(folder, options);
     const cluster = await this.#useCluster();
     let database: Database | undefined;
     let development: DevelopmentMigrations | undefined;
@@ -69,11 +75,14 @@ export class ProcessDatabases {
         ? undefined
         : migrations && { migrations, release, policy };
       database = cluster.database(name, { consistency, schema });
-      await cluster.reached(database);
-      if (database.schema !== undefined) await untilServingOrWaiting(database.schema);
+      await cluster.reached(database).catch((error: unknown) => {
+        throw errorInTermsOf('variables', error);
+      });
+      if (database.schema !== undefined)
+        await withMigrationNotice(database, untilServingOrWaiting(database.schema));
       else if (folder !== undefined) {
-        development = new DevelopmentMigrations(database, resolve(folder), release);
-        await development.reload();
+        development = new DevelopmentMigrations(database, resolve(folder), options);
+        await withMigrationNotice(database, development.reload());
       }
       return { database: this.#forApplication(database, cluster, development), development };
     } catch (error) {
@@ -107,6 +116,7 @@ export class ProcessDatabases {
       }
       await closing;
     };
+    if (cluster.isDevelopment) database.once = replacingJobs(database);
     return Object.assign(database, { readiness, close });
   }
 

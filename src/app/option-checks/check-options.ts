@@ -14,6 +14,7 @@ import type { HttpOptions } from '../../http/public.ts';
 import type { AnyNodeOptions, BackupSchedule, StartOptions } from '../options.ts';
 import { checkOptionTypes } from './option-rules.ts';
 import { checkReplicaOptions } from './replica-rules.ts';
+import { refuseUnexpandedPath } from './unexpanded-path.ts';
 
 /** Default address of a temporary node, and of a replica until it knows its own. With port 0, the operating system chooses a free port. */
 export const ANY_PORT = '127.0.0.1:0';
@@ -43,6 +44,7 @@ export function checkedOptions(given: AnyNodeOptions): StartOptions {
     throw new QuorateError('OPTIONS', 'encrypt (--encrypt) needs encryptionKey (--key-file)');
   }
   if (options.http !== undefined) checkHttp(options.http, options);
+  if (!options.temporary) refuseUnexpandedPath(options.dir, 'dir (--dir)');
   if (options.backup !== undefined) checkBackup(options.backup, options.dir);
   const { electionTimeoutMs: election, heartbeatMs: heartbeat } = timersOf(options);
   if (heartbeat * 2 > election) {
@@ -123,8 +125,10 @@ function checkHttp(http: HttpOptions, { tls, insecure }: StartOptions): void {
 
 /** Refuses a backup directory inside the data directory, since the backups would be lost together with the data. */
 function checkBackup({ to }: BackupSchedule, dir: string): void {
+  if (/^s3:/i.test(to)) return;
+  refuseUnexpandedPath(to, 'backup.to (--backup-to)');
   const path = relative(resolve(dir), resolve(to));
-  if (/^s3:/i.test(to) || path.split(sep)[0] === '..' || isAbsolute(path)) return;
+  if (path.split(sep)[0] === '..' || isAbsolute(path)) return;
   throw new QuorateError(
     'OPTIONS',
     `backups cannot be stored inside the data directory ${dir}, because they would be lost together with the data. Choose a directory on another disk`,

@@ -15,6 +15,8 @@ const OF_MEMBERS = {
   raftLogFormat: '--raft-log-format',
 } as const satisfies Partial<Record<keyof StartOptions, string>>;
 
+export const MEMBER_OPTIONS: readonly string[] = Object.keys(OF_MEMBERS);
+
 /** Throws OPTIONS unless a replica can do all that the options ask for. */
 export function checkReplicaOptions(options: StartOptions): void {
   const { join = [], address } = options;

@@ -5,12 +5,9 @@ import { parseAddress, QuorateError, sameAddress, settingsText } from '../../com
 import { Credentials } from '../../common/platform/index.ts';
 import type { TlsOptions, TlsTrust } from '../../common/platform/public.ts';
 import { checkTokenPath, clientTokenIn, UsageError } from '../../settings/index.ts';
-import {
-  BACKUP_VARIABLES,
-  NODE_VARIABLES,
-  type NodeExtras,
-  nodeExtrasOf,
-} from './node-variables.ts';
+import { DECLARATIONS } from '../node-options/declarations.ts';
+import { MEMBER_OPTIONS } from '../option-checks/replica-rules.ts';
+import { NODE_VARIABLES, type NodeExtras, nodeExtrasOf, requireFile } from './node-variables.ts';
 
 export interface NodeSettings extends NodeExtras {
   readonly replica?: undefined;
@@ -48,22 +45,38 @@ const PATHS = [
   'QUORATE_DIR',
   'QUORATE_TOKEN_FILE',
   ...Object.values(TLS_FILES),
-  ...NODE_VARIABLES.filter(({ isPath }) => isPath).map(({ name }) => name),
+  ...NODE_VARIABLES.filter(({ isPath }) => isPath).map(({ variable }) => variable),
 ];
 /** A switch that is 0 counts as not set. */
-const SWITCHES = NODE_VARIABLES.filter(({ isSwitch }) => isSwitch).map(({ name }) => name);
+const SWITCHES = NODE_VARIABLES.filter(({ isSwitch }) => isSwitch).map(({ variable }) => variable);
 const EMBEDDING = ['QUORATE_DIR', 'QUORATE_ADDRESS', 'QUORATE_PEERS'];
-const NODE_EXTRAS = NODE_VARIABLES.map(({ name }) => name);
+const NODE_EXTRAS = NODE_VARIABLES.map(({ variable }) => variable);
 /** The variables that say where the data is. */
-export const LOCATIONS: readonly string[] = ['QUORATE_SERVERS', 'QUORATE_REPLICA', ...EMBEDDING];
+export const LOCATIONS: readonly string[] = [
+  'QUORATE_SERVERS',
+  'QUORATE_REPLICA',
+  'QUORATE_JOIN',
+  ...EMBEDDING,
+];
 /** The variables that a client must not have. */
-export const NODE_ONLY: readonly string[] = [...EMBEDDING, ...NODE_EXTRAS];
+export const NODE_ONLY: readonly string[] = [
+  ...EMBEDDING,
+  ...NODE_VARIABLES.filter(({ option }) => DECLARATIONS[option].variables === 'need a node').map(
+    ({ variable }) => variable,
+  ),
+];
 const NAMES = [
   'QUORATE_SERVERS',
   'QUORATE_ADDRESS',
   'QUORATE_PEERS',
   'QUORATE_CONSISTENCY',
   'QUORATE_STATE_DATABASE',
+];
+export const KNOWN_VARIABLES: readonly string[] = [
+  ...NAMES,
+  ...PATHS,
+  ...NODE_EXTRAS,
+  'QUORATE_TOKEN',
 ];
 
 /** Throws QuorateError OPTIONS if the variables are incomplete, invalid or contradictory, and BAD_CERTIFICATE. */
@@ -121,20 +134,27 @@ function clusterOf(variables: Environment): Pick<ClusterSettings, 'servers' | 'n
     );
   }
   const peers = addressesOf(variables, 'QUORATE_PEERS');
-  const others = peers?.filter((peer) => !sameAddress(peer, address)) ?? [];
-  return {
-    servers: [address, ...others],
-    node: { dir, address, peers, ...nodeExtrasOf(variables, dir) },
-  };
+  const extras = nodeExtrasOf(variables, dir);
+  const others = (peers ?? extras.join ?? []).filter((peer) => !sameAddress(peer, address));
+  return { servers: [address, ...others], node: { dir, address, peers, ...extras } };
 }
 
 function replicaOf(variables: Environment): Pick<ClusterSettings, 'servers' | 'node'> {
-  const ofBackups = BACKUP_VARIABLES.filter((name) => name in variables);
+  const given = NODE_VARIABLES.filter(({ variable }) => variable in variables);
+  const ofBackups = given
+    .filter(({ option }) => option === 'backup')
+    .map(({ variable }) => variable);
   if (ofBackups.length > 0)
     throw invalid(`a replica makes no backups: set ${ofBackups.join(', ')} only on the members`);
   // A replica makes its own key, and may share its other variables with the members.
-  const extras = nodeExtrasOf({ ...variables, QUORATE_KEY_FILE: undefined }, '');
-  const [servers, other] = ['QUORATE_SERVERS', 'QUORATE_PEERS']
+  const own = given.filter(
+    ({ option }) => option !== 'encryptionKey' && !MEMBER_OPTIONS.includes(option),
+  );
+  const extras = nodeExtrasOf(
+    Object.fromEntries(own.map(({ variable }) => [variable, variables[variable]])),
+    '',
+  );
+  const [servers = extras.join, other] = ['QUORATE_SERVERS', 'QUORATE_PEERS']
     .map((name) => addressesOf(variables, name))
     .filter((addresses) => addresses !== undefined);
   if (servers === undefined || other !== undefined)
@@ -164,6 +184,7 @@ function addressesOf(variables: Environment, name: string): string[] | undefined
 }
 
 function contentOf(file: string, variable: string): string {
+  requireFile({ [variable]: file }, variable);
   try {
     return settingsText(readFileSync(file));
   } catch (error) {

@@ -8,6 +8,7 @@ import {
   TOKEN_CONNECTION_OPTIONS,
   withCluster,
 } from '../connection-options.ts';
+import { developmentAddress } from '../development-node.ts';
 import { reportTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
 import { commandLine } from '../terminal/suggested-commands.ts';
@@ -35,7 +36,10 @@ export const activityCommand: Command = {
   examples: ['quorate activity -s 127.0.0.1:9001'],
   maxArguments: 0,
   run: async (input) => {
-    const activity = await withCluster(connectionOrLocal(input), (cluster) => cluster.activity());
+    const activity = await withCluster(
+      connectionOrLocal(input, await developmentAddress()),
+      (cluster) => cluster.activity(),
+    );
     const { entries, conflicts = [], unknown } = activity;
     const where = unknown.length === 0 ? '' : ' on the members that answered';
     const inProgress =
@@ -65,8 +69,9 @@ export const cancelCommand: Command = {
   run: async (input) => {
     const [id] = input.positionals;
     if (id === undefined) throw new UsageError('this command takes an id from quorate activity');
-    const isCancelled = await withCluster(connectionOrLocal(input), (cluster) =>
-      cluster.cancel(id),
+    const isCancelled = await withCluster(
+      connectionOrLocal(input, await developmentAddress()),
+      (cluster) => cluster.cancel(id),
     );
     if (isCancelled) console.log(`cancelled ${id}`);
     else

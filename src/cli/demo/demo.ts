@@ -1,7 +1,6 @@
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import process from 'node:process';
-import { connect, makeTemporary } from '../../app/index.ts';
+import { connect, makeTemporary, onStopSignal } from '../../app/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import type { ClusterDatabase } from '../../migrations/index.ts';
 import { loadOrders, ORDERS, QUERIES, SCHEMA, writeEvents } from './data.ts';
@@ -195,8 +194,7 @@ async function waitUntil(what: string, holds: () => Promise<boolean>): Promise<v
 export async function runDemo(keep: boolean): Promise<number> {
   const demo = new Demo(await makeTemporary(tmpdir(), 'quorate-demo-'));
   const interrupted = new Promise<number>((resolve) => {
-    process.once('SIGINT', () => resolve(130));
-    process.once('SIGTERM', () => resolve(143));
+    onStopSignal((signal) => resolve(signal === 'SIGINT' ? 130 : 143));
   });
   let code = 1;
   try {

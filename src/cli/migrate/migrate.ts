@@ -1,5 +1,6 @@
 import { formerCheckCommands } from '../compat/migrate/former-commands.ts';
 import { waitCommand } from '../compat/migrate/wait.ts';
+import { findingDevelopmentNode } from '../development-node.ts';
 import { commandGroup } from '../subcommand.ts';
 import { baselineCommand } from './baseline.ts';
 import { checkCommand } from './check.ts';
@@ -13,6 +14,9 @@ import { verifyCommand } from './verify.ts';
 export const migrateCommand = commandGroup({
   name: 'migrate',
   summary: 'write, check and watch schema migrations',
+  description:
+    'Without -s, the actions that need a cluster use the node that runs on ./quorate-data, and without -d its only database. ' +
+    'redo and undo also start that node if it is stopped.',
   examples: [
     "quorate migrate new add_email -m migrations --sql 'alter table user add email text'",
     'quorate migrate check -m migrations',
@@ -21,13 +25,15 @@ export const migrateCommand = commandGroup({
   subcommands: [
     newCommand,
     checkCommand,
-    statusCommand,
-    upCommand,
-    redoCommand,
-    undoCommand,
-    baselineCommand,
-    verifyCommand,
-    ...decisionCommands,
+    ...[
+      statusCommand,
+      upCommand,
+      redoCommand,
+      undoCommand,
+      baselineCommand,
+      verifyCommand,
+      ...decisionCommands,
+    ].map(findingDevelopmentNode),
   ],
   hiddenSubcommands: [...formerCheckCommands, waitCommand, ...hiddenDecisionCommands],
 });

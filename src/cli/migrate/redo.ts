@@ -9,6 +9,7 @@ import {
   UsageError,
 } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
+import { withOnlyDatabase } from '../development-node.ts';
 import { DATABASE_OPTIONS, NAMESPACE_OPTION, TIMEOUT_OPTION, withOwnDatabase } from './common.ts';
 import { oneDeclared, SOURCE_OPTIONS } from './source.ts';
 import { upCommand } from './up.ts';
@@ -129,7 +130,7 @@ async function withServer(
   const node = await startNode({ dir, address, encryptionKey, tls: tlsOf(input) });
   try {
     await node.ready({ timeoutMs: READY_MS });
-    return await run(input.with({ servers: address }));
+    return await run(await withOnlyDatabase(input.with({ servers: address })));
   } finally {
     await node.close({ handover: false });
   }

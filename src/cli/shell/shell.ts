@@ -6,6 +6,7 @@ import { type CommandInput, DEFAULT_ADDRESS, UsageError } from '../../settings/i
 import type { Command } from '../command.ts';
 import { connectionOrLocal, TOKEN_CONNECTION_OPTIONS } from '../connection-options.ts';
 import { hintAtMissingDatabase, whyNoLeader } from '../database-hints.ts';
+import { developmentAddress, onlyDatabase } from '../development-node.ts';
 import { TABLE_MODES } from '../tables/table-options.ts';
 import { interruptible } from '../terminal/interrupt.ts';
 import { writeData } from '../terminal/output.ts';
@@ -50,8 +51,8 @@ export const sqlShellCommand: Command = {
     "Connects to the cluster's leader, and reconnects when the leader changes. If you pass SQL as an argument, " +
     'the shell runs it, prints the rows and exits. Otherwise it reads statements from the terminal or from ' +
     'standard input. Type .help in the shell to list its commands.\n\n' +
-    `Without -s, the shell connects to ${DEFAULT_ADDRESS}, the default address of quorate start, and DATABASE ` +
-    'defaults to app.',
+    `Without -s, the shell connects to the node that runs on ./quorate-data, or else to ${DEFAULT_ADDRESS}. DATABASE ` +
+    "then defaults to app, or on a terminal to that node's only database.",
   options: {
     ...TOKEN_CONNECTION_OPTIONS,
     '-m, --mode MODE': `output format: table (default), ${TABLE_MODES.slice(1).join(', ')}`,
@@ -77,8 +78,12 @@ export const sqlShellCommand: Command = {
 };
 
 async function runShell(input: CommandInput): Promise<number> {
-  const connection = connectionOrLocal(input);
-  const [name = 'app', ...rest] = input.positionals;
+  const local = input.has('servers') ? undefined : await developmentAddress();
+  const connection = connectionOrLocal(input, local);
+  // A script's statements must go to the same database each time.
+  const mayChoose = local !== undefined && input.positionals.length === 0 && process.stdin.isTTY;
+  const only = mayChoose ? await onlyDatabase(connection) : undefined;
+  const [name = only ?? 'app', ...rest] = input.positionals;
   // With --servers the database has no default, so that a dump is not loaded into the wrong one.
   const isUnnamed = input.has('servers') && input.positionals.length === 0;
   if (isUnnamed) throw new UsageError('specify the database to connect to');

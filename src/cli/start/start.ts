@@ -1,27 +1,26 @@
-import { once } from 'node:events';
 import { resolve } from 'node:path';
 import process from 'node:process';
 import {
-  checkStandardError,
   credentialSources,
   DEFAULT_DIRECTORY,
   directoryAddress,
   flagsIn,
   type LogRecord,
+  lineSink,
+  logFormatOf,
   type NodeOptions,
+  onStopSignal,
   type QuorateNode,
   type ReplicaOptions,
   readNodeOptions,
-  recordText,
   startWatchingNode,
 } from '../../app/index.ts';
-import { printable, shellCommand } from '../../common/base/index.ts';
+import { printable, shellCommand, withResolvers } from '../../common/base/index.ts';
 import {
   type CommandInput,
   checkAddress,
   DEFAULT_ADDRESS,
   encryptionKeyOf,
-  type Options,
   UsageError,
   warnIfKeyIsWorldReadable,
 } from '../../settings/index.ts';
@@ -32,17 +31,18 @@ import { withTlsOptions } from '../terminal/suggested-commands.ts';
 const INITIAL_DATA_WAIT_MS = 5_000;
 /** How long a failed node may take to close its files and connections. */
 const FORCED_EXIT_MS = 3_000;
-const LEVELS = ['debug', 'info', 'warn', 'error'] as const;
 
 type NodeLocation =
   | Pick<NodeOptions, 'dir' | 'address' | 'encryptionKey'>
   | Pick<ReplicaOptions, 'dir' | 'address' | 'replica'>;
 type StartedOptions = Omit<NodeOptions, 'dir' | 'address'> & NodeLocation;
 
-const LOG_OPTIONS: Options = {
-  '--log-format text|json': 'format of log lines; default: text',
-  '--log-level LEVEL': 'debug, info (default), warn or error',
-};
+interface Signals {
+  /** The first signal that should stop the node. */
+  readonly stopSignal: Promise<NodeJS.Signals>;
+  /** A later Ctrl-C, after which the command no longer waits for the node to close. */
+  readonly interrupted: Promise<void>;
+}
 
 export const startCommand: Command = {
   name: 'start',
@@ -63,7 +63,7 @@ export const startCommand: Command = {
     { heading: 'TLS and encryption', options: flagsIn('security') },
     { heading: 'HTTP and dashboard', options: flagsIn('http') },
     { heading: 'backups', options: flagsIn('backups') },
-    { heading: 'logging', options: LOG_OPTIONS },
+    { heading: 'logging', options: flagsIn('logging') },
     { heading: 'manual membership', options: flagsIn('manual'), isAdvanced: true },
     { heading: 'tuning', options: flagsIn('tuning'), isAdvanced: true },
     { heading: 'limits', options: flagsIn('limits'), isAdvanced: true },
@@ -83,12 +83,12 @@ async function runStart(input: CommandInput): Promise<number> {
   for (const output of [process.stdout, process.stderr])
     output.removeAllListeners('error').on('error', () => undefined);
   const abort = new AbortController();
-  const stopSignal = nextStopSignal(abort);
+  const { stopSignal, interrupted } = watchSignals(abort);
   const options = nodeOptions(input, await locationOf(input));
   if (!process.stderr.isTTY) warnIfKeyIsWorldReadable(input);
   const node = await startWatchingNode(
     { ...options, signal: abort.signal, log: logSink(input) },
-    credentialSources(input, options),
+    { configuredBy: 'flags', sources: credentialSources(input, options) },
   ).catch((error: unknown) => {
     // A start that a signal has aborted has closed whatever it had opened.
     if (abort.signal.aborted && error === abort.signal.reason) return undefined;
@@ -117,7 +117,7 @@ async function runStart(input: CommandInput): Promise<number> {
     await node.close({ handover: false }).catch(() => undefined);
     return 1;
   }
-  return closeNode(node, await stopSignal);
+  return closeNode(node, await stopSignal, interrupted);
 }
 
 /** Tells a user who gave no --dir where the data is and how to connect. Uses stderr, since scripts parse stdout. */
@@ -150,9 +150,12 @@ async function isServing(node: QuorateNode, options: StartedOptions): Promise<bo
   return true;
 }
 
-async function closeNode(node: QuorateNode, signal: NodeJS.Signals): Promise<number> {
-  const interrupted = once(process, 'SIGINT').then(() => 130);
-  const code = await Promise.race([node.close().then(() => 0), interrupted]);
+async function closeNode(
+  node: QuorateNode,
+  signal: NodeJS.Signals,
+  interrupted: Promise<void>,
+): Promise<number> {
+  const code = await Promise.race([node.close().then(() => 0), interrupted.then(() => 130)]);
   if (signal === 'SIGHUP') {
     // Node 20 aborts on a normal exit if its terminal is gone. So remove the listener and raise SIGHUP again, which
     // ends the process in the default way.
@@ -163,24 +166,22 @@ async function closeNode(node: QuorateNode, signal: NodeJS.Signals): Promise<num
 }
 
 /**
- * Resolves to the first signal that should stop the node. On a terminal, SIGHUP stops it, since the terminal was
- * closed. Without a terminal SIGHUP is ignored, because `logrotate` may send it to all nodes of a cluster at once.
+ * On a terminal, SIGHUP stops the node too, since the terminal was closed. Without a terminal SIGHUP is ignored, because
+ * `logrotate` may send it to all nodes of a cluster at once.
  */
-function nextStopSignal(abort: AbortController): Promise<NodeJS.Signals> {
+function watchSignals(abort: AbortController): Signals {
   const hasTerminal = process.stdin.isTTY;
-  return new Promise((resolve) => {
-    const stop = (signal: NodeJS.Signals): void => {
-      process.off('SIGTERM', stop);
-      process.off('SIGINT', stop);
-      abort.abort();
-      resolve(signal);
-    };
-    process.on('SIGTERM', stop);
-    process.on('SIGINT', stop);
-    process.on('SIGHUP', (signal) => {
-      if (hasTerminal) stop(signal);
-    });
+  const first = withResolvers<NodeJS.Signals>();
+  const second = withResolvers<void>();
+  const stop = (signal: NodeJS.Signals): void => {
+    abort.abort();
+    first.resolve(signal);
+  };
+  onStopSignal(stop, () => process.once('SIGINT', () => second.resolve()));
+  process.on('SIGHUP', (signal) => {
+    if (hasTerminal) stop(signal);
   });
+  return { stopSignal: first.promise, interrupted: second.promise };
 }
 
 /**
@@ -212,16 +213,6 @@ function nodeOptions(input: CommandInput, location: NodeLocation): StartedOption
 }
 
 function logSink(input: CommandInput): (record: LogRecord) => void {
-  const json = input.choice('log-format', ['text', 'json']) === 'json';
-  const lowest = LEVELS.indexOf(input.choice('log-level', LEVELS) ?? 'info');
-  return (logged) => {
-    if (LEVELS.indexOf(logged.level) < lowest) return;
-    const record = { ...logged, message: withTlsOptions(logged.message, input) };
-    const time = new Date(record.time).toISOString();
-    const line = json
-      ? JSON.stringify({ time, level: record.level, message: record.message, ...record.fields })
-      : `${time} ${record.level.padEnd(5)} ${recordText(record)}`;
-    process.stderr.write(`${line}\n`);
-    checkStandardError();
-  };
+  const write = lineSink(logFormatOf(input));
+  return (record) => write({ ...record, message: withTlsOptions(record.message, input) });
 }

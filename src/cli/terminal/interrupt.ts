@@ -1,20 +1,16 @@
 import process from 'node:process';
+import { onStopSignal } from '../../app/index.ts';
 
-/** Calls `run` with a signal that the first SIGINT or SIGTERM aborts. A second one kills the process. */
+/** Calls `run` with a signal that the first SIGINT or SIGTERM aborts. One after that, a second or more later, kills the process. */
 export async function interruptible<T>(
   run: (signal: AbortSignal, stop: () => void) => Promise<T>,
 ): Promise<T> {
   const abort = new AbortController();
+  const release = onStopSignal(() => abort.abort());
   const stop = (): void => {
     release();
     abort.abort();
   };
-  const release = (): void => {
-    process.off('SIGINT', stop);
-    process.off('SIGTERM', stop);
-  };
-  process.on('SIGINT', stop);
-  process.on('SIGTERM', stop);
   try {
     return await run(abort.signal, stop);
   } finally {

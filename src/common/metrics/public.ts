@@ -143,6 +143,9 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly profile?: ProfileReport | undefined;
 }
 
+/** How a node gets its settings: from `quorate start`, from QUORATE_ variables, or from the options of `startNode`. */
+export type ConfiguredBy = 'flags' | 'variables' | 'options';
+
 /** Facts that a node reports to the other members about its process, such as version, memory and disk space. */
 export interface NodeProfile {
   readonly version: string;
@@ -156,6 +159,8 @@ export interface NodeProfile {
   readonly encryptionKeyId?: string | undefined;
   /** Flags of `quorate start` that match the node's options, with placeholders for paths and secrets. */
   readonly startFlags?: readonly string[] | undefined;
+  /** A `ConfiguredBy`, so that remedies can name a setting in those terms. Older releases do not report it. */
+  readonly configuredBy?: string | undefined;
   /** Values of the settings in which members must agree, by flag. Older releases do not report them. */
   readonly sharedSettings?: Readonly<Record<string, string>> | undefined;
   /** Numbers of voters and stand-bys that the node maintains as leader; missing if roles are assigned manually. */

@@ -27,6 +27,7 @@ export * from './sha256.ts';
 export * from './sqlite-files/placeholder.ts';
 export * from './sqlite-files/replace-file.ts';
 export * from './sqlite-files/sqlite-file.ts';
+export { onStopSignal } from './stop-signals.ts';
 export * from './threads/address-space.ts';
 export * from './threads/garbage.ts';
 export * from './threads/resident-memory.ts';

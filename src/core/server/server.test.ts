@@ -278,7 +278,7 @@ describe('limits', () => {
     const text =
       'a connection limit is reached, so further connections cannot use databases. ' +
       'Clients hold 9 connections: 5 from 10.0.0.1, 2 from 10.0.0.2, 1 from 10.0.0.3, 1 from others. ' +
-      'The limits are 9 in total (set by limits.connections or quorate start --connections), and 5 per address (set by limits.connectionsPerAddress or quorate start --connections-per-address)';
+      'The limits are 9 in total (set by limits.connections (--connections, QUORATE_CONNECTIONS)), and 5 per address (set by limits.connectionsPerAddress (--connections-per-address, QUORATE_CONNECTIONS_PER_ADDRESS))';
     expect(said).toEqual([text]);
     await clock.advance(59_000);
     server.accept(new FakeConnection('10.0.0.7:99'));

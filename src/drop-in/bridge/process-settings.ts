@@ -1,9 +1,11 @@
 import { resolve } from 'node:path';
 import process from 'node:process';
+import { unknownVariableWarnings } from '../../app/index.ts';
 import { cannotOpen, isPlaceholder } from '../../common/platform/index.ts';
 import { FileSelection, type SelectedFile } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { refuseLateVariables, type Settings, settingsOf } from '../settings.ts';
+import { report } from '../standard-error.ts';
 import { isDeleted } from './deleted-files.ts';
 import { thisInstance } from './process-identity.ts';
 
@@ -13,6 +15,7 @@ let selection: FileSelection | undefined;
 /** Returns this process's settings, which are read at the first call. Throws the errors of `settingsOf`. */
 export function processSettings(): Settings {
   if (settings === undefined) {
+    for (const warning of unknownVariableWarnings(process.env)) report('warn', warning);
     settings = settingsOf(process.env);
     // A child process may have another working directory.
     Object.assign(process.env, settings.variables);

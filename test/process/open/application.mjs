@@ -23,8 +23,12 @@ const [sql] = process.argv.slice(2);
 if (sql === undefined) {
   const server = createServer(answer);
   server.listen(0, '127.0.0.1', () => console.log(`${server.address().port} listens`));
-  // Like Next.js, it exits without closing the database.
-  process.on('SIGTERM', () => process.exit(0));
+  // Like Next.js, it exits without closing the database. Like NestJS, it may instead raise the signal again.
+  const raise = () => {
+    process.off('SIGTERM', raise);
+    process.kill(process.pid, 'SIGTERM');
+  };
+  process.on('SIGTERM', process.env.RAISES ? raise : () => process.exit(0));
 } else {
   console.log(JSON.stringify(await database.query(sql)));
   await database.close();

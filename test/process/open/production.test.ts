@@ -78,17 +78,20 @@ test('a script beside a member is refused, with a remedy that works', async () =
   });
 });
 
-test('a failed node ends its process with code 1, whatever the handler of SIGTERM says', async () => {
-  const shop = new Shop();
-  const [variables] = await memberVariables(1);
-  const member = shop.start(variables);
-  await member.ask('query', ADD);
-  rmSync(shop.path(variables.QUORATE_DIR), { recursive: true, maxRetries: 5 });
-  expect(await member.finish()).toMatchObject({
-    code: 1,
-    stderr: expect.stringContaining('its node has stopped'),
-  });
-});
+test.each([{}, { RAISES: '1' }])(
+  'a failed node ends its process with code 1, whatever the handler of SIGTERM does: %j',
+  async (handler) => {
+    const shop = new Shop();
+    const [variables] = await memberVariables(1);
+    const member = shop.start({ ...variables, ...handler });
+    await member.ask('query', ADD);
+    rmSync(shop.path(variables.QUORATE_DIR), { recursive: true, maxRetries: 5 });
+    expect(await member.finish()).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('its node has stopped'),
+    });
+  },
+);
 
 test('a member and its clients reload their certificates, and a revoked token is not ready', async () => {
   const shop = new Shop();

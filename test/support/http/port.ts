@@ -113,6 +113,7 @@ export class TestPort {
       pageFile: (name) => readFileSync(new URL(name, PAGE)),
       nodeAddress: () => node.listening,
       tlsFlags: [],
+      inOwnTerms: (message) => message,
       startingWork: async () => undefined,
       ...options,
     });

@@ -1,8 +1,8 @@
 import { createReadStream } from 'node:fs';
+import { nearest } from '../../../common/base/index.ts';
 import { UsageError } from '../../../settings/index.ts';
 import { formatTable } from '../../tables/format-table.ts';
 import { wrapTable, wrapText } from '../../terminal/line-wrapping.ts';
-import { nearest } from '../../terminal/nearest.ts';
 import { encodingOf } from '../input/encoding.ts';
 import { wordsOf } from '../input/words.ts';
 import { Script } from '../script.ts';

@@ -37,6 +37,7 @@ const PROFILE = objectOf({
   credentialsProblem: optional(text()),
   encryptionKeyId: optional(text()),
   startFlags: optional(listOf(text())),
+  configuredBy: optional(text()),
   sharedSettings: optional(recordOf(text())),
   wantedRoles: optional(objectOf({ voters: count, standbys: count })),
   dashboard: optional(text()),

@@ -145,7 +145,7 @@ describe('aborts (M12)', () => {
     expect(world.code(waiting)).toBe('done');
     const insert = world.statement("insert into t values(5, 'e')", [], A);
     const message =
-      'the transaction was rolled back by the server: it was idle for 5000 ms (the option idleMs, whose default is set by limits.transactionIdleMs or quorate start --transaction-idle-ms); check that its statements use tx.execute and not db.execute, whose writes wait until the transaction has ended';
+      'the transaction was rolled back by the server: it was idle for 5000 ms (the option idleMs, whose default is set by limits.transactionIdleMs (--transaction-idle-ms, QUORATE_TRANSACTION_IDLE_MS)); check that its statements use tx.execute and not db.execute, whose writes wait until the transaction has ended';
     expect(world.end(insert)).toMatchObject({
       failure: { code: 'TX_ABORTED', rawCode: 517, message },
     });
@@ -170,7 +170,7 @@ describe('aborts (M12)', () => {
       failure: {
         code: 'TX_ABORTED',
         message:
-          'the transaction was rolled back by the server: it took too long (set by limits.transactionTotalMs or quorate start --transaction-total-ms)',
+          'the transaction was rolled back by the server: it took too long (set by limits.transactionTotalMs (--transaction-total-ms, QUORATE_TRANSACTION_TOTAL_MS))',
       },
     });
     expect(world.code(world.statement('rollback', [], A))).toBe('done');

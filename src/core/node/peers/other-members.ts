@@ -320,8 +320,7 @@ export class OtherMembers {
       'warn',
       'a voter runs C dqlite. As leader it would send a heartbeat only every 500 ms, ' +
         `so this node's election timeout of ${electionTimeoutMs} ms is too short. ` +
-        'Start this node with electionTimeoutMs 3000 and heartbeatMs 500 (quorate start --election-timeout 3000 ' +
-        '--heartbeat 500)',
+        'Start this node with --election-timeout 3000 and --heartbeat 500',
       { id, address },
     );
   }

@@ -1,12 +1,16 @@
 /** A name is suggested as a correction only if it differs from the typed name in at most this many letters. */
 const DISTANCE_MAX = 2;
 
-/** Returns the name that is most like a mistyped one; undefined if none is. */
-export function nearest(typed: string, names: readonly string[]): string | undefined {
+/** Returns the name that is most like a mistyped one; undefined if each needs more than `editsMax` changes. */
+export function nearest(
+  typed: string,
+  names: readonly string[],
+  editsMax: number = DISTANCE_MAX,
+): string | undefined {
   const [best] = names
     .map((name) => ({ name, edits: distance(typed, name) }))
     .sort((a, b) => a.edits - b.edits);
-  return best !== undefined && best.edits <= DISTANCE_MAX ? best.name : undefined;
+  return best !== undefined && best.edits <= editsMax ? best.name : undefined;
 }
 
 /** Returns the number of letters to change, add or remove to turn one text into the other (Levenshtein). */
