@@ -38,6 +38,12 @@ export const replicas = [
     directed: [nodes, 'a slow replica loses its lease'],
   },
   {
+    name: 'replicas-make-up-for-stalls-with-quick-writes',
+    rule: 'R15',
+    patches: [['core/raft/subscriber.ts', 'REPAID_SHARE = 0.05', 'REPAID_SHARE = 1']],
+    directed: [nodes, 'a replica that keeps stalling loses its lease'],
+  },
+  {
     name: 'replicas-confirm-reads-with-the-leader-alone',
     rule: 'M37',
     patches: [

@@ -36,6 +36,19 @@ async function write(value: number, on = 1n): Promise<number> {
   return cluster.scheduler.now() - begun;
 }
 
+async function writeFor(ms: number): Promise<void> {
+  for (const end = cluster.scheduler.now() + ms; cluster.scheduler.now() < end; ) {
+    await write(0);
+    await cluster.run(50);
+  }
+}
+
+function pause(id: bigint, ms: number): void {
+  const until = cluster.scheduler.now() + ms;
+  cluster.process(id).clock.pause(until);
+  cluster.network.pause(addressOf(id), until);
+}
+
 async function read(): Promise<{ rows: string; isLeased: boolean }> {
   const leased = () => cluster.node(REPLICA).status().counters.leasedReads;
   const before = leased();
@@ -157,7 +170,7 @@ describe('with three voters', () => {
     expect(await delayedAmong(15)).toBe(0);
     expect(listed()).toMatchObject([{ state: 'slow' }]);
     Object.assign(latencyMs, { min: 0, max: 0 });
-    await delayedAmong(30);
+    await writeFor(3_000);
     expect(await getsLease()).toBe(true);
   });
 
@@ -270,6 +283,77 @@ describe('with three voters', () => {
         .follow({ ...own, abilities, cluster: name, commit: logIndex(0), leaves: false }).refusal;
     expect(refusalOf(ABILITIES & ~READ_LEASES)).toContain('older release');
     expect(refusalOf(ABILITIES)).toBe('');
+  });
+});
+
+describe('with the timers of a real cluster', () => {
+  beforeEach(async () => {
+    cluster.heartbeatMs = 150;
+    for (const id of [1n, 2n, 3n, REPLICA, 10n, 11n]) cluster.process(id).electionTimeoutMs = 800;
+    await cluster.three();
+    await write(0);
+  });
+  afterEach(() => cluster.expectNoneStopped());
+
+  test('a replica that keeps stalling loses its lease, and gets it back afterwards (R15)', async () => {
+    await startReplica();
+    expect(await getsLease()).toBe(true);
+    let acknowledged = 0;
+    await write(acknowledged);
+    /** Stalls the replica for 80 of 300 ms while it reads, and returns whether a write has waited for it. */
+    const delaysWrites = async (): Promise<boolean> => {
+      const begun = cluster.scheduler.now();
+      pause(REPLICA, 80);
+      let longestMs = 0;
+      while (cluster.scheduler.now() < begun + 300) {
+        longestMs = Math.max(longestMs, await write(++acknowledged));
+        if (cluster.scheduler.now() > begun + 80)
+          expect((await read()).rows).toBe(`${acknowledged}`);
+      }
+      return longestMs > 40;
+    };
+    expect(await delaysWrites()).toBe(true);
+    expect(listed()).toMatchObject([{ state: 'following' }]);
+    for (let stalls = 0; stalls < 2; stalls++) await delaysWrites();
+    for (let stalls = 0; stalls < 5; stalls++) {
+      expect(await delaysWrites()).toBe(false);
+      expect(listed()).toMatchObject([{ state: 'slow' }]);
+    }
+    await writeFor(3_000);
+    expect(listed()).toMatchObject([{ state: 'following' }]);
+    expect(await getsLease()).toBe(true);
+  });
+
+  describe('while two replicas copy over narrow links', () => {
+    const COPYING = [10n, 11n];
+    let widenLinks: () => void;
+
+    beforeEach(async () => {
+      const noise = Array.from({ length: 20_000 }, () => cluster.random.float()).join('');
+      await cluster.execute(1n, `SET b ${noise}`);
+      for (let value = 50; value > 0; value--) await write(value);
+      const slow = COPYING.map(addressOf);
+      widenLinks = cluster.network.narrow((_, to) => slow.includes(to), 20);
+      for (const id of COPYING) await launch(id);
+      await cluster.when(() => listed().length === COPYING.length);
+      await launch();
+      await cluster.run(3_000);
+      expect(listed().map(({ state }) => state)).toEqual(['copying', 'copying']);
+      expect(reportOf()?.reason).toBe(WAITS_FOR_TURN);
+    });
+
+    test('the next one copies as soon as they are killed', async () => {
+      for (const id of COPYING) await cluster.crash(id);
+      await cluster.when(() => reportOf()?.state === 'current', REPLICA_LIMITS.silentMs / 3);
+      expect(listed().map(({ state }) => state)).not.toContain('copying');
+    });
+
+    test('the next one copies while they are frozen, and they catch up afterwards', async () => {
+      for (const id of COPYING) pause(id, 3_000);
+      await cluster.when(() => reportOf()?.state === 'current', 3_000);
+      widenLinks();
+      await cluster.when(() => COPYING.every((id) => reportOf(id)?.state === 'current'), 30_000);
+    });
   });
 });
 

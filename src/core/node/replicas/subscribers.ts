@@ -130,10 +130,12 @@ export class Subscribers {
     return (this.#node.raft.subscriber(id)?.match ?? 0) < copiesUpTo;
   }
 
-  /** A replica that this leader cannot reach would otherwise keep the others waiting, each time that it asks. */
+  /**
+   * A silent replica holds no turn, since one that was killed or cannot be reached would keep the others waiting. If it
+   * was only frozen, it may finish its snapshot: starting again would cost the leader more, and might never end.
+   */
   #holdsTurn(admission: Admission): boolean {
-    const wasHeard = this.#node.raft.subscriber(admission.id)?.heardAt !== undefined;
-    return wasHeard ? this.#isCopying(admission) : this.#stateOf(admission) === 'copying';
+    return this.#stateOf(admission) === 'copying';
   }
 
   /**
@@ -145,7 +147,7 @@ export class Subscribers {
     if (admission === undefined) return true;
     // A replica that answers late may find that its turn has gone to another.
     const served = [...this.#admitted.values()].filter(
-      (each) => each.hasHadSnapshot && this.#isCopying(each),
+      (each) => each.hasHadSnapshot && this.#holdsTurn(each),
     );
     const isAllowed =
       this.#isCopying(admission) &&
