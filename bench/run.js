@@ -31,7 +31,7 @@ const BENCHMARKS = {
   many: ['10,000 databases on one node', 'bench/many-databases.mjs'],
   memory: ['a large database with little memory', 'bench/little-memory.mjs'],
   replicas: [
-    'reads on a replica, its cost for the leader, and its start',
+    'reads on a replica, its cost for the leader, its start, and writers during deploys',
     'build/bench/replicas.js',
   ],
   tokens: ['clients with a token beside those with a certificate', 'bench/tokens.mjs'],

@@ -44,6 +44,7 @@ export type Order =
   | { readonly order: 'evidence'; readonly work: StandardWork; readonly access: Access }
   /** Takes the write lock and never gives it back, with further transactions in the queue. */
   | { readonly order: 'hold' }
+  | { readonly order: 'progress' }
   | { readonly order: 'usage' }
   | { readonly order: 'leads' }
   | { readonly order: 'version' };
@@ -54,7 +55,15 @@ export interface Usage {
   readonly residentBytes: number;
 }
 
+/** What a disposable instance has done so far. */
+export interface Progress {
+  readonly transactions: number;
+  /** Whether it has a replica that does not answer reads yet. */
+  readonly isCopying: boolean;
+}
+
 export type Answer =
+  | ({ readonly answer: 'progress' } & Progress)
   | { readonly answer: 'figures'; readonly figures: Figures }
   | { readonly answer: 'usage'; readonly usage: Usage }
   | { readonly answer: 'leads'; readonly leads: boolean }

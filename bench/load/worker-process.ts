@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { type Figures, together } from './figures.ts';
-import type { Access, Answer, Evidence, Load, Order, Usage } from './order.ts';
+import type { Access, Answer, Evidence, Load, Order, Progress, Usage } from './order.ts';
 import type { StandardWork } from './standard/workloads.ts';
 
 export interface ProcessOptions {
@@ -83,6 +83,12 @@ export class WorkerProcess {
   async evidence(work: StandardWork, access: Access): Promise<Evidence> {
     const answer = await this.ask({ order: 'evidence', work, access });
     if (answer.answer !== 'evidence') throw new Error('no evidence');
+    return answer;
+  }
+
+  async progress(): Promise<Progress> {
+    const answer = await this.ask({ order: 'progress' });
+    if (answer.answer !== 'progress') throw new Error('no progress');
     return answer;
   }
 

@@ -78,6 +78,8 @@ function main(text: string): void {
         return standard.evidence(order.work, order.access);
       case 'transactions':
         throw new Error('the footprint is measured only on clusters');
+      case 'progress':
+        throw new Error('only a disposable instance reports its progress');
       case 'hold':
         throw new Error('only a node of Quorate can be told to hold the write lock');
       case 'leads':

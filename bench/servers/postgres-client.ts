@@ -132,6 +132,8 @@ function main(installed: string): void {
         return await standard.evidence(order.work, order.access);
       case 'usage':
         return ownUsage();
+      case 'progress':
+        throw new Error('only a disposable instance reports its progress');
       case 'hold':
         throw new Error('only a node of Quorate can be told to hold the write lock');
       case 'leads':

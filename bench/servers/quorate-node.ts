@@ -114,6 +114,8 @@ async function main(module: string, text: string): Promise<void> {
       case 'hold':
         await holdWriteLock(node.database('bench'));
         return { answer: 'done' };
+      case 'progress':
+        throw new Error('only a disposable instance reports its progress');
       case 'usage':
         return ownUsage();
       case 'leads':
