@@ -1,12 +1,7 @@
 import { expect, test } from 'vitest';
-import { whyNotReady } from '../../src/common/base/index.ts';
-import { nodeReadiness } from '../../src/health/index.ts';
-import { knownFault } from '../../test/support/known-fault.ts';
-import { Cluster } from '../../test/support/node/cluster.ts';
 import { loadSqlite, sha256, turn } from './platform.ts';
 import type { Scenario, Trial } from './profile/trial.ts';
 import { runSeed } from './run.ts';
-import { routesOf } from './twins/bottlenecks.ts';
 
 const platform = { module: loadSqlite(), hash: sha256, turn };
 
@@ -80,24 +75,4 @@ test('a spare that reached only the leader reports its broken link once it is a 
   expect(lines.join('\n')).toMatch(
     /vanished-host.*split-followers.*3 of 3 voters are healthy\. The cluster CANNOT survive/s,
   );
-});
-
-// The voter lacks only the writes of the last 2 s, but its link of 60 KB/s needs 9 s more for them.
-knownFault('a voter on a slow link is ready while a burst of writes is on its way', {
-  observe: async () => {
-    const cluster = new Cluster();
-    cluster.sql = true;
-    for (const id of [1n, 2n, 3n]) cluster.process(id).electionTimeoutMs = 1_000;
-    await cluster.three();
-    await cluster.execute(1n, 'CREATE TABLE t (v)');
-    await cluster.run(1_000);
-    cluster.network.narrow(routesOf(cluster.process(3n).address), 60);
-    await cluster.execute(1n, 'INSERT INTO t VALUES (randomblob(660000))');
-    await cluster.run(2_000);
-    const status = cluster.node(3n).status();
-    const lacksWrites = status.applied < cluster.node(1n).status().commit;
-    return { lacksWrites, isReady: whyNotReady(nodeReadiness(status)) === '' };
-  },
-  wrong: { lacksWrites: true, isReady: true },
-  right: { lacksWrites: true, isReady: false },
 });

@@ -12,7 +12,7 @@ export function nodeReadiness(
   status: HealthFacts &
     Pick<StatusReport, 'memberRole' | 'leader' | 'unreachableVoters' | 'replica'>,
 ): Readiness {
-  const { memberRole, leader, quarantined, unreachableVoters = [] } = status;
+  const { memberRole, leader, quarantined } = status;
   if (status.replica?.state === 'cut-off') return notReady(status.replica.reason);
   // A replica forwards what it cannot answer, and no restart of another node depends on it.
   if (memberRole === 'spare' || status.replica !== undefined) return spareReadiness(status);
@@ -21,14 +21,24 @@ export function nodeReadiness(
   }
   const condition = conditionOf(status);
   if (condition === 'healthy') {
-    if (memberRole !== 'voter' || unreachableVoters.length === 0) return SERVING;
-    const unhealthy =
-      'the node cannot reach a running voter, which it may need to elect a new leader';
-    return { ...SERVING, unhealthy };
+    const unhealthy = memberRole === 'voter' ? whyNoVoterMayStop(status) : undefined;
+    return unhealthy === undefined ? SERVING : { ...SERVING, unhealthy };
   }
   if (condition === 'cut-off' && leader === undefined) return notReady('no leader is known');
   const reason = `the node ${conditionText(status)}`;
   return canQuery(status) ? { ...SERVING, unhealthy: reason } : notReady(reason);
+}
+
+/** Returns why a healthy voter could not make up for the loss of another one at once. */
+function whyNoVoterMayStop({
+  unreachableVoters = [],
+  health: { backlogAgeMs, limitMs },
+}: HealthFacts & Pick<StatusReport, 'unreachableVoters'>): string | undefined {
+  if (unreachableVoters.length > 0)
+    return 'the node cannot reach a running voter, which it may need to elect a new leader';
+  // A backlog counts for as long as other evidence does, so that one that keeps returning gives a steady answer.
+  if (backlogAgeMs === undefined || backlogAgeMs >= limitMs) return undefined;
+  return `the node has had a backlog of writes within the last ${Math.round(limitMs / 1_000)} s, so stopping another voter could pause writes. If this lasts, check the node's network link and disk`;
 }
 
 /**

@@ -130,6 +130,11 @@ export interface HealthEvidence {
   readonly caughtUpAgeMs?: number | undefined;
   /** How long ago the member last completed a round trip to the leader, or the leader one to a majority. */
   readonly roundTripAgeMs?: number | undefined;
+  /**
+   * How long ago the member last had a backlog: it had not stored a write within a second of its commit, or within an
+   * election timeout if that is longer. Only the member itself reports this.
+   */
+  readonly backlogAgeMs?: number | undefined;
   /** For how long the oldest unfinished disk operation has been waiting; 0 = there is none. */
   readonly diskWaitMs: number;
   /** The age at which evidence no longer counts: 5 s, or three election timeouts if that is longer. */

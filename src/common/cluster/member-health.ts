@@ -10,6 +10,7 @@ export const EVIDENCE_LIMIT_MS = 5_000;
 export const HEALTH_EVIDENCE: Shape<HealthEvidence> = objectOf({
   caughtUpAgeMs: optional(count),
   roundTripAgeMs: optional(count),
+  backlogAgeMs: optional(count),
   diskWaitMs: count,
   limitMs: count,
 });

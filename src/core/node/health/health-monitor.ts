@@ -22,6 +22,8 @@ const DISK_IDLE_MS = 1.5 * CHECK_MS;
 const PROBED_FILE = 'info.yaml';
 /** Evidence counts for at least this many election timeouts, so that it outlasts an election. */
 const LIMIT_ELECTIONS = 3;
+/** A timer may fire a little early, and a check must still judge the sample that the previous one has asked for. */
+const TIMER_SLACK_MS = 10;
 
 interface MonitoredNode extends NodeContext {
   readonly localData: LocalData;
@@ -43,6 +45,8 @@ export class HealthMonitor {
   #diskProbe: Promise<void> | undefined;
   /** When this node, as a spare, last reached the leader. */
   #spareContactAt: number | undefined;
+  /** When a check last found a backlog. */
+  #backlogAt: number | undefined;
   #isAsking = false;
   #isDiskStalled = false;
 
@@ -74,7 +78,8 @@ export class HealthMonitor {
     const applied = epochs.isActive ? raft.commit : localData.applied.index;
     const index = Math.min(raft.durability.stored, applied);
     const roundTripAt = later(this.#spareContactAt, this.#samples.newestAt);
-    return this.#evidence(index, roundTripAt, this.#disk.waitMs());
+    const backlogAgeMs = this.#ageOf(this.#backlogAt);
+    return { ...this.#evidence(index, roundTripAt, this.#disk.waitMs()), backlogAgeMs };
   }
 
   /** Returns what a leader sees of a follower of any release: its answers, and how much of the log it has stored. */
@@ -105,14 +110,16 @@ export class HealthMonitor {
     return newestAt !== undefined && this.#node.options.clock.now() - newestAt < ms;
   }
 
+  #ageOf(at: number | undefined): number | undefined {
+    const now = this.#node.options.clock.now();
+    return at === undefined ? undefined : Math.max(0, Math.round(now - at));
+  }
+
   #evidence(index: number, roundTripAt: number | undefined, diskWaitMs: number): HealthEvidence {
-    const { options, timers } = this.#node;
-    const now = options.clock.now();
-    const ageOf = (at: number | undefined): number | undefined =>
-      at === undefined ? undefined : Math.max(0, Math.round(now - at));
+    const { timers } = this.#node;
     return {
-      caughtUpAgeMs: ageOf(this.#samples.completeAt(index)),
-      roundTripAgeMs: ageOf(roundTripAt),
+      caughtUpAgeMs: this.#ageOf(this.#samples.completeAt(index)),
+      roundTripAgeMs: this.#ageOf(roundTripAt),
       diskWaitMs: Math.round(diskWaitMs),
       limitMs: Math.max(EVIDENCE_LIMIT_MS, Math.round(LIMIT_ELECTIONS * timers.electionTimeoutMs)),
     };
@@ -144,6 +151,7 @@ export class HealthMonitor {
 
   #check(): void {
     const { options, succession, voterReach, subscribers, localData, fullDisk } = this.#node;
+    this.#checkBacklog();
     this.#askLeader();
     fullDisk.report();
     if (options.clock.now() - this.#disk.syncedAt >= DISK_IDLE_MS) this.#probeDisk();
@@ -151,6 +159,18 @@ export class HealthMonitor {
     if (options.replicaOf === undefined) voterReach.check();
     subscribers.check();
     localData.applied.sweep();
+  }
+
+  /**
+   * If another voter stops, writes wait until this node has stored its backlog. The age of the data does not show how long
+   * that takes, since a burst of one second may need a minute on a slow link. So only a lag that is no longer than an
+   * election, or the time between two checks, counts as none. Entries that wait to be applied delay no commit.
+   */
+  #checkBacklog(): void {
+    const { options, timers, raft } = this.#node;
+    const now = options.clock.now();
+    const allowedMs = Math.max(CHECK_MS, timers.electionTimeoutMs) - TIMER_SLACK_MS;
+    if (raft.durability.stored < this.#samples.commitAt(now - allowedMs)) this.#backlogAt = now;
   }
 
   #reportStall(): void {
