@@ -36,7 +36,7 @@ const TINY: Readonly<Record<ThresholdName, readonly number[]>> = {
   shortTransactions: [1, 2],
   forkPages: [1, 4],
   temporaryBufferBytes: [1, 5_000],
-  cachedStatements: [1, 3],
+  cachedStatementBytes: [1, 2_000],
   idleSessionConnections: [1, 2],
 };
 

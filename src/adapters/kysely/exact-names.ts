@@ -1,8 +1,7 @@
+import { TextCache } from '../../common/base/index.ts';
 import { backquoted, tokens, unquoted } from '../../common/sql/index.ts';
 
-/** Maximum number of SQL strings whose requoted form is cached. Applications have few distinct queries. */
-const TEXTS_MAX = 512;
-const known = new Map<string, string>();
+const known = new TextCache<string>();
 
 /**
  * Replaces the double quotes around names by backquotes. SQLite reads an unknown name in double quotes as a string
@@ -16,7 +15,6 @@ export function exactNames(sql: string): string {
       const token = sql.slice(start, end);
       exact += kind === 'quoted' && token.startsWith('"') ? backquoted(unquoted(token)) : token;
     }
-    if (known.size >= TEXTS_MAX) known.clear();
     known.set(sql, exact);
   }
   return exact;

@@ -79,8 +79,8 @@ export const THRESHOLDS = {
   forkPages: new Threshold(8192),
   /** Size of the part of a temporary file that is in memory. */
   temporaryBufferBytes: new Threshold(1024 * 1024),
-  /** Number of compiled statements that a connection keeps. */
-  cachedStatements: new Threshold(64),
+  /** Memory for the compiled statements that the connections of one instance of SQLite keep. */
+  cachedStatementBytes: new Threshold(4 * 1024 * 1024),
   /** Number of idle session connections that the SQL thread keeps open for each database. */
   idleSessionConnections: new Threshold(8),
 } as const;

@@ -1,4 +1,4 @@
-import { isInternalDatabase } from '../base/index.ts';
+import { isInternalDatabase, TextCache } from '../base/index.ts';
 import { piecesOf } from '../sql/index.ts';
 
 /** Only this many characters of a statement are read, so that a huge one cannot hold up a thread. */
@@ -10,9 +10,8 @@ const IN_LIST = /\b(in ?\()\?(?:, ?\?)+\)/gi;
 /** Names that are reserved for Quorate, also as they are escaped in a LIKE pattern. */
 const OWN_NAMES = /__quorate_|\\_\\_quorate\\_|\bquorate_changes\(/;
 
-const CACHED_MAX = 256;
 /** Sampling meets the same few statements a hundred times a second, and an ORM's have hundreds of tokens. */
-const cache = new Map<string, string>();
+const cache = new TextCache<string>();
 
 /** Returns SQL for lists and logs: on one line, without comments, and with `?` for each value or list of values. */
 export function withoutValues(sql: string): string {
@@ -22,7 +21,6 @@ export function withoutValues(sql: string): string {
     // A slice would keep the whole statement in memory.
     const copy = structuredClone(beginning);
     shown = replaceValues(copy);
-    if (cache.size >= CACHED_MAX) cache.clear();
     cache.set(copy, shown);
   }
   return shown;

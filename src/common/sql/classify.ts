@@ -1,3 +1,4 @@
+import { TextCache } from '../base/index.ts';
 import { foldCase } from './names.ts';
 import {
   type Pragma,
@@ -132,9 +133,7 @@ function takesNoArguments(cursor: TokenCursor): boolean {
 
 /** Longer texts are not kept in the cache of `classify`. */
 export const CLASSIFIED_LENGTH_MAX = 2048;
-const CACHED_MAX = 1024;
-/** Applications repeat a few texts. The cache is cleared when it is full. */
-const cache = new Map<string, Classification>();
+const cache = new TextCache<Classification>();
 /** The last long statement that began with WITH. Finding its kind takes a pass over the whole clause. */
 let lastLong: WeakRef<Classification> | undefined;
 
@@ -148,7 +147,6 @@ export function classify(sql: string): Classification {
   if (known === undefined) {
     // Cache a copy: a statement that was sliced from a script would keep the whole script in memory.
     known = new Classification(structuredClone(sql));
-    if (cache.size >= CACHED_MAX) cache.clear();
     cache.set(known.sql, known);
   }
   return known;

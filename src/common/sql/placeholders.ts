@@ -1,3 +1,4 @@
+import { TextCache } from '../base/index.ts';
 import { CLOSING, closingEnd } from './closing.ts';
 import { IN_WORD, PARAMETER } from './tokenizer.ts';
 
@@ -26,22 +27,16 @@ export interface Placeholders {
 export const PARAMETERS_MAX = 32_766;
 
 const NONE: Placeholders = { count: 0, names: new Map(), hasDollarsOutOfOrder: false };
-/**
- * Limits of the cache of placeholders by SQL text: entries, and length of a text. Applications repeat few texts often.
- */
-const TEXTS_MAX = 512;
+/** The placeholders of longer texts are not cached. */
 const TEXT_LENGTH_MAX = 8192;
-const known = new Map<string, Placeholders>();
+const known = new TextCache<Placeholders>();
 
 /** Returns the placeholders of a statement with the numbers that SQLite gives them. */
 export function placeholdersOf(sql: string): Placeholders {
   let placeholders = known.get(sql);
   if (placeholders !== undefined) return placeholders;
   placeholders = numbered(sql);
-  if (placeholders.count > 0 && sql.length <= TEXT_LENGTH_MAX) {
-    if (known.size >= TEXTS_MAX) known.clear();
-    known.set(sql, placeholders);
-  }
+  if (placeholders.count > 0 && sql.length <= TEXT_LENGTH_MAX) known.set(sql, placeholders);
   return placeholders;
 }
 

@@ -198,7 +198,7 @@ describe('compiling', () => {
     k.end();
   });
 
-  test('statements are cached by text, up to a limit, and not while in use', () => {
+  test('statements are cached by text, but not while in use', () => {
     const k = new EnginePair();
     const prepare = (sql: string) => k.writer.prepare(sql);
     const first = prepare('select 1');
@@ -210,8 +210,6 @@ describe('compiling', () => {
     const again = prepare('select 1');
     expect(again).toBe(first);
     again?.release();
-    for (let other = 0; other < 64; other++) prepare(`select ${other + 2}`)?.release();
-    expect(prepare('select 1')).not.toBe(first);
     k.end();
   });
 

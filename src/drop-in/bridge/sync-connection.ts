@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { pragmaTablesIn, withoutInternalTables } from '../../adapters/index.ts';
 import type { ColumnOrigin } from '../../app/index.ts';
-import { QuorateError, type Value } from '../../common/base/index.ts';
+import { QuorateError, TextCache, type Value } from '../../common/base/index.ts';
 import {
   absolutePath,
   contentOf,
@@ -36,8 +36,7 @@ export interface ConnectionOptions extends Omit<OpenOptions, 'source'> {
 
 export const NO_ROWS: ResultForm = { bigints: false, rows: 'none' };
 
-/** Limits of `#compiled`. ORMs prepare the same few statements again and again. */
-const COMPILED_MAX = 1024;
+/** The longest SQL in `#compiled`. ORMs prepare the same few statements again and again. */
 const COMPILED_LENGTH_MAX = 8192;
 /** Statements after which another one may no longer compile. */
 const CHANGES_SCHEMA: ReadonlySet<string> = new Set([
@@ -103,7 +102,7 @@ export class SyncConnection {
   readonly #id = ++connections;
   readonly #errorOf: (failure: SqliteFailure) => Error;
   /** The statements that have compiled since this connection last changed the schema. */
-  readonly #compiled = new Map<string, Compiled>();
+  readonly #compiled = new TextCache<Compiled>();
   readonly functions = new OwnFunctions(
     (sql) => this.query(sql, [], { bigints: false, rows: 'all' }).rows,
   );
@@ -138,8 +137,9 @@ export class SyncConnection {
 
   /** Throws if a single statement has an error. */
   compile(sql: string): Compiled {
-    const compiled = this.#compiled.get(sql) ?? this.#call('compile', [this.#id, sql]);
-    if (this.#compiled.size >= COMPILED_MAX) this.#compiled.clear();
+    const known = this.#compiled.get(sql);
+    if (known !== undefined) return known;
+    const compiled = this.#call('compile', [this.#id, sql]);
     if (sql.length <= COMPILED_LENGTH_MAX) this.#compiled.set(sql, compiled);
     return compiled;
   }

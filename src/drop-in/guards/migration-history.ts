@@ -1,4 +1,5 @@
 /* The conventional names under which migrators keep their history. To SQLite that is data like any other. */
+import { TextCache } from '../../common/base/index.ts';
 import { classify, foldCase, wordsOf } from '../../common/sql/index.ts';
 
 export const USER_VERSION = 'user_version';
@@ -9,17 +10,15 @@ const ONLY_HISTORY = /^(_|migration|schema|db|database|sequelize|knex|kysely|typ
 const LOCK = /(migrations?|changelog)_?lock$/;
 /** Spares all other statements the tokenizer. */
 const MAY_NAME_HISTORY = /migration|version|history|changelog|sequelizemeta/i;
-/** Limits of `known`, which keeps a repeated query at one lookup. */
-const KNOWN_MAX = 1024;
+/** The longest SQL in `known`, which keeps a repeated query at one lookup. */
 const KNOWN_LENGTH_MAX = 8192;
-const known = new Map<string, { readonly history: string | undefined }>();
+const known = new TextCache<{ readonly history: string | undefined }>();
 
 /** Returns the history that a query reads, if any. */
 export function historyReadBy(sql: string): string | undefined {
   const found = known.get(sql);
   if (found !== undefined) return found.history;
   const history = MAY_NAME_HISTORY.test(sql) ? findHistory(sql) : undefined;
-  if (known.size === KNOWN_MAX) known.clear();
   if (sql.length <= KNOWN_LENGTH_MAX) known.set(sql, { history });
   return history;
 }

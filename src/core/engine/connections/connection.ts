@@ -1,11 +1,4 @@
-import {
-  assert,
-  fromUtf8,
-  QuorateError,
-  SQLITE,
-  THRESHOLDS,
-  utf8,
-} from '../../../common/base/index.ts';
+import { assert, fromUtf8, QuorateError, SQLITE, utf8 } from '../../../common/base/index.ts';
 import {
   allowsQuotedStrings,
   classify,
@@ -50,6 +43,7 @@ import { HeapSql } from '../wasm/heap-sql.ts';
 import type { Pointer } from '../wasm/sqlite-exports.ts';
 import { type SqlFunction, type SqliteLibrary, sqliteError } from '../wasm/sqlite-library.ts';
 import { KeptMemory } from './kept-memory.ts';
+import { type StatementBudget, StatementCache } from './statement-cache.ts';
 import { TemporaryTables } from './temporary-tables.ts';
 
 const DBSTATUS_DEFERRED_FKS = 10;
@@ -76,6 +70,7 @@ interface ConnectionSetup extends ConnectionOptions {
   readonly quota: Quota;
   readonly keptShare: Share;
   readonly engineBytes: number;
+  readonly statementBudget: StatementBudget;
   /** The versions of random() and randomblob() for `recordRandom`. */
   readonly randomFunctions: readonly SqlFunction[];
   onClose(): void;
@@ -84,7 +79,7 @@ interface ConnectionSetup extends ConnectionOptions {
 /**
  * A SQLite connection to one database, whose pages come from a `PageSource`. Created by `Engine.open`.
  *
- * This class is long because compiling, the statement cache and the authorizer share the state of one compilation.
+ * This class is long because compiling and the authorizer share the state of one compilation.
  */
 export class Connection extends Execution {
   /** If true, statements are not cached, and may write to the tables `__quorate_…`, which users cannot reach (S20). */
@@ -111,8 +106,7 @@ export class Connection extends Execution {
   readonly #allowsFullText: boolean;
   readonly #ignoresProbes: boolean;
   readonly #engineBytes: number;
-  /** Cached statements by SQL text, oldest first. The value is undefined while the statement is in use. */
-  readonly #idle = new Map<string, Statement | undefined>();
+  readonly #idle: StatementCache;
   /** Schema version (SQLite's schema cookie) for which the cached statements were compiled. */
   #idleSchema = 0;
   /** True if the open transaction has changed a schema or setting, which `#idleSchema` does not show. */
@@ -129,6 +123,7 @@ export class Connection extends Execution {
     super(library, db, file, options.readOnly ?? false);
     this.#heapSql = new HeapSql(library);
     this.#kept = new KeptMemory(this, options.keptShare);
+    this.#idle = new StatementCache(options.statementBudget, this.#finalize.bind(this));
     this.#shared = options.shared ?? false;
     this.#functions = options.functions;
     this.#refusesPragmas = options.refusesPragmas ?? false;
@@ -273,13 +268,12 @@ export class Connection extends Execution {
     const { schema } = this.file.visible;
     if (schema !== this.file.schema) this.#reloadSchema(schema);
     if (schema !== this.#idleSchema) this.#forgetIdle(schema);
-    const known = this.privileged ? undefined : this.#idle.get(sql);
+    const known = this.privileged ? undefined : this.#idle.take(sql);
     if (known === undefined) {
       const statement = this.#compile(utf8(sql), 0, quotes, sql);
       this.#heapSql.free();
       return statement;
     }
-    this.#idle.set(sql, undefined);
     if (known.quotes !== undefined && known.quotes !== quotes) {
       this.#finalize(known);
       return this.prepareAsIs(sql, quotes);
@@ -289,7 +283,6 @@ export class Connection extends Execution {
 
   /** Clears the statement cache after a schema change: DROP TABLE IF EXISTS, say, may now have a table to drop. */
   #forgetIdle(schema: number): void {
-    for (const statement of this.#idle.values()) if (statement) this.#finalize(statement);
     this.#idle.clear();
     this.#idleSchema = schema;
     this.indexConstants = undefined;
@@ -519,21 +512,14 @@ export class Connection extends Execution {
     const { cacheKey } = statement;
     const isOutdated = this.#outdatesTraits(statement);
     if (isOutdated) this.#forgetIdle(this.#idleSchema);
-    if (isOutdated || cacheKey === undefined || !this.#mayCache(cacheKey)) {
-      this.#finalize(statement);
-      return;
-    }
-    this.#idle.set(cacheKey, statement);
-    if (!THRESHOLDS.cachedStatements.isExceededBy(this.#idle.size)) return;
-    const [[oldest, unused]] = this.#idle;
-    this.#idle.delete(oldest);
-    if (unused !== undefined) this.#finalize(unused);
+    if (isOutdated || cacheKey === undefined) this.#finalize(statement);
+    else if (!this.#idle.giveBack(cacheKey, statement)) this.#addToCache(cacheKey, statement);
   }
 
   /** Caches stop growing in a large heap, or many connections with long statements could fill all of it (E12). */
-  #mayCache(key: string): boolean {
-    if (this.#idle.has(key)) return this.#idle.get(key) === undefined;
-    return this.library.usedBytes < this.#engineBytes;
+  #addToCache(sql: string, statement: Statement): void {
+    if (this.library.usedBytes < this.#engineBytes) this.#idle.add(sql, statement);
+    else this.#finalize(statement);
   }
 
   /**

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../common/base/index.ts';
+import { QuorateError, TextCache } from '../../../common/base/index.ts';
 import type { Rename } from '../../../common/sql/index.ts';
 import type { ForkStore, Pin } from '../../pages/index.ts';
 import { SqlError } from '../nested-query.ts';
@@ -15,8 +15,7 @@ import { forkOf, OldSchema, withVisibleVersion } from './old-schema.ts';
 import { hasUncommittedSchema, privateTablesSql } from './private-tables.ts';
 import { RenamedIdentifiers } from './renamed-identifiers.ts';
 
-/** Maximum number of translations that are remembered, and the length of the longest statement among them. */
-const CACHED_MAX = 256;
+/** Length of the longest statement whose translation is remembered. */
 const CACHED_CHARACTERS_MAX = 16 * 1024;
 
 /** The statistics of ANALYZE go by the names of tables. With them, the two helpers could choose other query plans. */
@@ -56,7 +55,7 @@ export class Translator {
   readonly #undone: readonly Rename[];
   #helpers: Helpers | undefined;
   /** Translated texts by their original, for the schema with the cookie `#schema`. */
-  readonly #cache = new Map<string, string | undefined>();
+  readonly #cache = new TextCache<{ readonly sql: string | undefined }>();
   #schema: number | undefined;
   /** The statements that have given the helpers the private tables of the connection. */
   #privateTables = '';
@@ -168,12 +167,10 @@ export class Translator {
       const isNeeded = changesSchema(helpers.old, sql, quotes);
       return { written, quotes, isDefinition, sql: isNeeded ? undefined : NO_DEFINITION };
     }
-    if (this.#cache.has(sql)) {
-      return { written, quotes, isDefinition, sql: this.#cache.get(sql) };
-    }
+    const known = this.#cache.get(sql);
+    if (known !== undefined) return { written, quotes, isDefinition, sql: known.sql };
     const found = this.#search(helpers, sql, quotes);
-    if (this.#cache.size >= CACHED_MAX) this.#cache.clear();
-    if (sql.length <= CACHED_CHARACTERS_MAX) this.#cache.set(sql, found);
+    if (sql.length <= CACHED_CHARACTERS_MAX) this.#cache.set(sql, { sql: found });
     return { written, quotes, isDefinition, sql: found };
   }
 

@@ -26,6 +26,7 @@ import { type PackedRows, PackedRowsLoop, type RowsRun } from './packed-rows.ts'
 import { announceStatistics, mayHaveWritten, newestChange } from './statistics.ts';
 import type { Traits } from './traits.ts';
 
+const STMTSTATUS_MEMUSED = 99;
 /** Maximum number of UTF-8 bytes for one UTF-16 code unit. */
 const BYTES_PER_UNIT = 3;
 /** Up to this length, copying an ASCII text in a JavaScript loop is faster than `Buffer.write`. */
@@ -176,6 +177,11 @@ export class Statement {
 
   get columnCount(): number {
     return this.#sources?.length ?? this.#exports.sqlite3_column_count(this.#pointer());
+  }
+
+  /** The memory that SQLite has allocated for the statement, with its parameters. */
+  get compiledBytes(): number {
+    return this.#exports.sqlite3_stmt_status(this.#pointer(), STMTSTATUS_MEMUSED, 0);
   }
 
   get compilation(): number {
@@ -367,7 +373,7 @@ export class Statement {
 
   /** Call this before a query waits for its client. Throws SQLITE_NOMEM if it may not keep its memory meanwhile (E12). */
   pause(): void {
-    if (this.#running) this.#execution.pause(this.#pointer());
+    if (this.#running) this.#execution.pause(this.compiledBytes);
   }
 
   resume(): void {

@@ -1,3 +1,4 @@
+import { TextCache } from '../../../common/base/index.ts';
 import {
   type Connection,
   type DoubleQuotes,
@@ -12,11 +13,9 @@ import {
  */
 export type RunMode = 'short' | 'query' | 'long' | 'virtual' | 'elsewhere';
 
-const CACHED_MAX = 1000;
-
-/** Caches how to run each SQL text that a connection has seen. Valid while the schema stays the same. */
+/** Caches how to run each write that a connection has seen. Valid while the schema stays the same. */
 export class RunModeCache {
-  readonly #known = new Map<string, RunMode>();
+  readonly #known = new TextCache<RunMode>();
   #schema: number | undefined;
 
   /** Clears the cache if the schema has changed, since a new trigger changes the bytecode of a statement. */
@@ -26,24 +25,18 @@ export class RunModeCache {
   }
 
   of(connection: Connection, sql: string, quotes: DoubleQuotes, statement: Statement): RunMode {
+    // A text with several statements is an error, which the SQL thread reports.
+    if (statement.sql.length !== sql.length) return 'elsewhere';
+    if (statement.readonly) return 'query';
     const known = this.#known.get(sql);
     if (known !== undefined) return known;
-    const mode = runModeOf(connection, sql, quotes, statement);
-    if (this.#known.size >= CACHED_MAX) this.#known.clear();
+    const mode = writeModeOf(connection, sql, quotes);
     this.#known.set(sql, mode);
     return mode;
   }
 }
 
-function runModeOf(
-  connection: Connection,
-  sql: string,
-  quotes: DoubleQuotes,
-  statement: Statement,
-): RunMode {
-  // A text with several statements is an error, which the SQL thread reports.
-  if (statement.sql.length !== sql.length) return 'elsewhere';
-  if (statement.readonly) return 'query';
+function writeModeOf(connection: Connection, sql: string, quotes: DoubleQuotes): RunMode {
   const effects = effectsOf(connection, sql, quotes);
   // Deferred foreign keys need the SQL thread: a temporary violation would fail this thread's private COMMITs.
   if (effects.defersForeignKey || effects.changesConnection) return 'elsewhere';
