@@ -199,6 +199,10 @@ export function closedError(what: string): QuorateError {
   return new QuorateError('CLOSED', `the ${what} is closed`);
 }
 
+export function transactionClosed(): QuorateError {
+  return new QuorateError('TX_CLOSED', 'the transaction is closed');
+}
+
 export function invalidArgument(message: string): QuorateError {
   return new QuorateError('INVALID_ARGUMENT', message);
 }

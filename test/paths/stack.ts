@@ -11,6 +11,7 @@ import { type Client, createClient } from '../../src/client/index.ts';
 import {
   type Connection,
   LIMITS,
+  type Limits,
   type Port,
   SeededRandom,
   silent,
@@ -110,6 +111,8 @@ export class Stack {
   readonly #checkpointBytes: number;
   readonly #transactionBytes: number;
   readonly #forced: FastPath[] = [];
+  /** The limits of both servers. A change applies to the connections that are opened afterwards. */
+  readonly serverLimits: { -readonly [Name in keyof Limits]: Limits[Name] } = { ...LIMITS };
   readonly #nodes: Node[] = [];
   readonly #hosted: HostedNode[] = [];
   /** The connection to another host that each application has opened last. */
@@ -309,7 +312,7 @@ export class Stack {
     const server = new Server({
       services: node,
       hash: sha256,
-      limits: LIMITS,
+      limits: this.serverLimits,
       dqliteReads: 'linearizable',
       logger: silent,
       clock,

@@ -9,7 +9,12 @@ import {
 import { plainEnd } from '../../common/paths/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
-import { asQuorateError, NotAnswered, withoutTransaction } from '../call-errors.ts';
+import {
+  asQuorateError,
+  NotAnswered,
+  transactionClosed,
+  withoutTransaction,
+} from '../call-errors.ts';
 import type { ClientContext } from '../client-context.ts';
 import type {
   Endpoint,
@@ -228,7 +233,7 @@ class ConcurrentStream implements LinkStream {
   }
 
   #checkOpen(): void {
-    if (this.#isClosed) throw new QuorateError('TX_CLOSED', 'the transaction is closed');
+    if (this.#isClosed) throw transactionClosed();
   }
 
   #end(): RunResponse {

@@ -37,3 +37,26 @@ test('a burst of queries that exceed their limit is not tried one by one', () =>
   budget.spend('report', 10, true);
   expect(budget.place('report')).toBe('elsewhere');
 });
+
+test('a transaction waits to begin only behind the quick reads of other transactions', async () => {
+  const budget = new TurnBudget(systemClock);
+  const admitsAfter = async (ms: number, isInTransaction: boolean): Promise<boolean> => {
+    await budget.nextTurn;
+    while (budget.place('read') === 'here') budget.spend('read', ms, false, isInTransaction);
+    return budget.admitsTransaction;
+  };
+  expect(await admitsAfter(0.1, true)).toBe(false);
+  expect(await admitsAfter(0.1, false)).toBe(true);
+  expect(await admitsAfter(2, true)).toBe(true);
+});
+
+test('a turn that has lost its CPU a few times lets only some transactions move', async () => {
+  const budget = new TurnBudget(systemClock);
+  for (let pauses = 0; pauses < 4; pauses++) budget.spend('lookup', 4, false, true);
+  expect(budget.place('lookup')).toBe('elsewhere');
+  let moves = 0;
+  for (; budget.admitsTransaction && moves < 400; moves++) budget.countMove();
+  expect(moves).toBe(32);
+  await budget.nextTurn;
+  expect(budget.admitsTransaction).toBe(true);
+});

@@ -3,11 +3,19 @@ import { APPLICATION_LIMITS } from './application-limits.ts';
 
 /** Reads are only added up until they have taken this long, in ms. That spares most turns a timer. */
 const UNWATCHED_MS = 1;
+/**
+ * Once so many read-only transactions have moved in one turn, no more begin. That keeps the reader threads busy, but a
+ * turn that only looks costly, because the thread has lost its CPU a few times, does not send them hundreds.
+ */
+const MOVES_MAX = 32;
 
 /** Limits the time of all reads in one turn of the event loop. They run without a pause, even if each is awaited. */
 export class TurnBudget {
   readonly #clock: Clock;
   #spentMs = 0;
+  /** The part of that time that read-only transactions have spent. */
+  #transactionsMs = 0;
+  #moves = 0;
   /** How much longer this turn's reads have taken than quick ones would, in all and for each SQL text. */
   #excessMs = 0;
   readonly #excessMsBySql = new Map<string, number>();
@@ -28,9 +36,25 @@ export class TurnBudget {
     return isSpent || (this.#excessMsBySql.get(sql) ?? 0) > 0 ? 'elsewhere' : 'here';
   }
 
+  /**
+   * Whether a read-only transaction may begin before `nextTurn`. It may not if its first query would only wait, along with
+   * those of other transactions. Single reads alone never hold it back, or a steady load of them could do so forever.
+   */
+  get admitsTransaction(): boolean {
+    const { turnMs, costlyReadsMs } = APPLICATION_LIMITS;
+    const readsWait = this.#spentMs >= turnMs && this.#excessMs < costlyReadsMs;
+    return this.#moves < MOVES_MAX && (!readsWait || this.#transactionsMs < turnMs / 2);
+  }
+
+  /** Records that a read-only transaction moves, because `place` has sent its read elsewhere. */
+  countMove(): void {
+    this.#moves++;
+  }
+
   /** Records the time of a read, which was wasted if the fast path has declined it. */
-  spend(sql: string, ms: number, isDeclined: boolean): void {
+  spend(sql: string, ms: number, isDeclined: boolean, isInTransaction = false): void {
     this.#spentMs += ms;
+    if (isInTransaction) this.#transactionsMs += ms;
     if (this.#spentMs < UNWATCHED_MS) return;
     this.nextTurn ??= this.#renewLater();
     const ownMs = isDeclined ? ms : Math.min(ms, APPLICATION_LIMITS.pauseMs);
@@ -50,6 +74,8 @@ export class TurnBudget {
   #renew(): void {
     this.nextTurn = undefined;
     this.#spentMs = 0;
+    this.#transactionsMs = 0;
+    this.#moves = 0;
     this.#excessMs = 0;
     this.#excessMsBySql.clear();
   }

@@ -8,7 +8,8 @@ export class ShortSnapshot<Query extends { readonly sql: string }, Result> {
   readonly #pin: () => PinnedDatabase | undefined;
   readonly #take: (statement: Statement, query: Query) => Result;
   #pinned: PinnedDatabase | undefined;
-  #hasLeft = false;
+  /** Only this class changes it. */
+  hasEnded = false;
 
   constructor(
     pin: () => PinnedDatabase | undefined,
@@ -20,7 +21,7 @@ export class ShortSnapshot<Query extends { readonly sql: string }, Result> {
 
   /** Returns undefined if another thread must run the query. */
   read(query: Query): { readonly index: LogIndex; readonly taken: Result } | undefined {
-    if (this.#hasLeft) return undefined;
+    if (this.hasEnded) return undefined;
     return attempt(() => {
       this.#pinned ??= this.#pin();
       if (this.#pinned === undefined) return undefined;
@@ -29,16 +30,16 @@ export class ShortSnapshot<Query extends { readonly sql: string }, Result> {
     });
   }
 
-  /** Declines all further queries. Returns the log index of the version, which stays pinned; undefined = none yet. */
+  /** Returns the log index of the version, for a move. If there is none yet, it ends, and leaves the choice to the node. */
   leave(): number | undefined {
-    this.#hasLeft = true;
+    if (this.#pinned === undefined) this.end();
     return this.#pinned?.index;
   }
 
   /** Releases the version. Further calls have no effect. */
   end(): void {
     const pinned = this.#pinned;
-    this.#hasLeft = true;
+    this.hasEnded = true;
     this.#pinned = undefined;
     pinned?.release();
   }
