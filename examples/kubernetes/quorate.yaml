@@ -48,7 +48,7 @@ spec:
     metadata:
       labels: { app: quorate }
     spec:
-      terminationGracePeriodSeconds: 30
+      terminationGracePeriodSeconds: 50
       securityContext: { runAsUser: 1000, runAsNonRoot: true, fsGroup: 1000 }
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
@@ -89,6 +89,14 @@ spec:
           ports:
             - { name: node, containerPort: 9001 }
             - { name: https, containerPort: 8080 }
+          # Kubernetes takes the pod out of its Service while it stops it. The pause lets that reach every client first.
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, '5'] }
+          startupProbe:
+            httpGet: { path: /healthz, port: https, scheme: HTTPS }
+            timeoutSeconds: 5
+            failureThreshold: 60
           livenessProbe:
             httpGet: { path: /healthz, port: https, scheme: HTTPS }
             timeoutSeconds: 5

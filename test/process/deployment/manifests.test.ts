@@ -178,8 +178,8 @@ it('the pods of Kubernetes form a cluster with certificates and a replica, answe
     ...ports.map((http) => ({ ...container, http })),
     { ...replica, http: replicaHttp },
   ];
-  for (const { livenessProbe, readinessProbe, http } of pods) {
-    for (const { httpGet } of [livenessProbe, readinessProbe]) {
+  for (const { startupProbe, livenessProbe, readinessProbe, http } of pods) {
+    for (const { httpGet } of [startupProbe, livenessProbe, readinessProbe]) {
       expect(httpGet.scheme).toBe('HTTPS');
       await expect
         .poll(() => answer(`https://${http}${httpGet.path}`), { timeout: 20_000 })
