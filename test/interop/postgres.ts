@@ -16,6 +16,9 @@ const programs = (existsSync(VERSIONS) ? readdirSync(VERSIONS) : [])
 export const postgresProblem =
   programs === undefined ? 'PostgreSQL is missing: run .ci/install peers' : undefined;
 
+/** The folder with `psql`. */
+export const POSTGRES_PROGRAMS = programs;
+
 /** Starts PostgreSQL on 127.0.0.1, in an empty directory. The URL lacks the name of a database. */
 export async function startPostgres(
   directory: string,
