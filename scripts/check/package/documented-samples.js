@@ -21,6 +21,7 @@ const VERSIONS = {
   '@mikro-orm/sql': '7.2.5',
   '@nestjs/common': '12.7.2',
   '@nestjs/core': '12.7.0',
+  '@nestjs/typeorm': '12.0.4',
   '@prisma/client': '7.10.1',
   'better-auth': '1.7.30',
   'drizzle-kit': '0.31.11',
@@ -391,6 +392,23 @@ const SURROUNDINGS = {
   'kysely-read-and-write': { files: projectOf('kysely') },
   'prisma-read-and-write': { files: projectOf('prisma'), command: ['prisma', 'generate'] },
   'sequelize-read-and-write': { files: projectOf('sequelize') },
+  'typeorm-nestjs': {
+    files: MIGRATION,
+    // Of two overlapping transactions, the one that fails leaves nothing behind.
+    after: `import { NestFactory } from '@nestjs/core';
+      const app = await NestFactory.createApplicationContext(orm, { logger: false });
+      const source = app.get(DataSource);
+      const write = (text: string) => source.transaction(async (manager) => {
+        await manager.query('INSERT INTO note (text) VALUES (?)', [text]);
+        await new Promise((resolve) => setTimeout(resolve, 20));
+        if (text === 'failed') throw new Error(text);
+      });
+      await Promise.allSettled([write('failed'), write('kept')]);
+      const notes = JSON.stringify(await source.query('SELECT text FROM note'));
+      if (notes !== '[{"text":"kept"}]') throw new Error(notes);
+      await app.close();
+      await (await openDatabase({ name: 'app', migrations: 'migrations' })).close();`,
+  },
   'typeorm-read-and-write': { files: projectOf('typeorm') },
   // Programs load these samples with `require`, and ask Knex for SQLite.
   'applications-directus': replacedClient('sqlite3', "{ connection: { filename: 'unused' } }"),

@@ -1,3 +1,4 @@
+import process from 'node:process';
 import { isDate, shareClass } from '../../common/base/index.ts';
 import {
   AdapterConnection,
@@ -7,11 +8,15 @@ import {
 import type { ExpoDatabase, ExpoResult, ExpoStatement } from './expo-types.ts';
 import { executeWithIds } from './inserted-ids.ts';
 
+const NOT_ISOLATED =
+  "this DataSource runs all its transactions on one connection, so if two overlap, the writes of a failed one can be committed. Pass it to isolateTransactions from 'quorate/typeorm'. With @nestjs/typeorm, do that in dataSourceFactory (docs/integrations/typeorm.md#nestjs)";
+
 /** What the connections of one `DataSource` share. */
 interface Source {
   /** Those with a running statement, a transaction or a setting. Applications need not release the others. */
   readonly inUse: Set<AdapterConnection>;
   isDestroyed: boolean;
+  hasWarned: boolean;
 }
 
 /** Follows the statements of the connection of one `QueryRunner`. */
@@ -32,7 +37,7 @@ export class ExpoConnection implements ExpoDatabase {
 
   constructor(
     settings: ConnectionSettings,
-    source: Source = { inUse: new Set(), isDestroyed: false },
+    source: Source = { inUse: new Set(), isDestroyed: false, hasWarned: false },
     hooks?: StatementHooks,
   ) {
     this.#settings = settings;
@@ -69,6 +74,13 @@ export class ExpoConnection implements ExpoDatabase {
     await Promise.all([...this.#source.inUse].map((connection) => connection.release('destroy()')));
   }
 
+  /** An overlap cannot be refused, since TypeORM sends the same savepoint for it as for a nested transaction. */
+  #warnOfSharing(): void {
+    if (this.#source.hasWarned) return;
+    this.#source.hasWarned = true;
+    process.emitWarning(NOT_ISOLATED, 'QuorateWarning');
+  }
+
   async #execute(sql: string, values: readonly unknown[] = []): Promise<ExpoResult> {
     const connection = this.#connection;
     if (this.#source.isDestroyed) await connection.release('destroy()');
@@ -82,6 +94,7 @@ export class ExpoConnection implements ExpoDatabase {
       const stored = spreadParameters(sql, values).map(storedValue);
       const { rowsAffected: changes, rows, ids } = await executeWithIds(admitted, sql, stored);
       this.#hooks?.succeeded(sql);
+      if (this.#hooks === undefined && connection.inTransaction) this.#warnOfSharing();
       return { changes, lastInsertRowId: ids, getAllAsync: async () => rows };
     } catch (error) {
       this.#hooks?.failed(sql, error);

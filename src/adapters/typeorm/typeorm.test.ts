@@ -121,3 +121,15 @@ test('a Date is written as TypeORM writes it in entities', async () => {
   await expect(statement.executeAsync([new Date(Number.NaN)])).rejects.toThrow('invalid Date');
   await driver.closeAsync();
 });
+
+test('a DataSource without isolation gets one warning, at its first transaction', async () => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const driver = await typeormDriver({ database: node.database('shared') }).openDatabaseAsync();
+  await driver.runAsync('create table invoice (cents)');
+  expect(warn).not.toHaveBeenCalled();
+  for (const sql of ['BEGIN', 'COMMIT', 'BEGIN', 'ROLLBACK']) await driver.runAsync(sql);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringContaining('isolateTransactions'),
+  ]);
+  warn.mockRestore();
+});
