@@ -11,7 +11,7 @@ import { type Freshness, nowMs, type SharedFreshness } from './shared-freshness.
 import { takeValues } from './take-values.ts';
 
 const DETACHED =
-  'db.local has no replica to read, because this node is a spare or not a member. Use db.query, which asks another member, or start all nodes with more stand-bys (roles.standbys, --standbys). A node with the option replica has data from ready({ local: true }) on, and until a minute after the leader has stopped sending it';
+  'db.local has no replica to read, because this node is a spare or not a member. Use db.query, which asks another member, or start all nodes with more stand-bys (roles.standbys, --standbys). A node with the option replica has data from ready({ local: true }) or openDatabase({ local: true }) on, and until a minute after the leader has stopped sending it';
 
 export interface NodePagesOptions extends ReadEnvironment {
   readonly freshness: SharedFreshness;

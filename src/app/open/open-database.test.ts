@@ -125,6 +125,7 @@ test.for([
   [{ name: 'shop', dir: 'data' }, 'no option dir'],
   [{ name: 'shop', migrations: {} }, 'the path of a folder'],
   [{ name: 'shop', consistency: 'strong' }, 'consistency'],
+  [{ name: 'shop', local: 'yes' }, 'local must be true or false'],
   [{ ...SHOP, release: 7 }, 'release'],
 ] as const)('%j is refused', async ([options, message]) => {
   await expect(Reflect.apply(openDatabase, undefined, [options])).rejects.toThrow(message);

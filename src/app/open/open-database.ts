@@ -22,6 +22,7 @@ const ARGUMENT: OptionRule = [
 const RULES: OptionRules<OpenOptions> = {
   name: ['the name of the database', isText],
   migrations: ['the path of a folder', (value) => value === undefined || isText(value)],
+  local: ['true or false', (value) => value === undefined || typeof value === 'boolean'],
   consistency: ANYTHING,
   release: ANYTHING,
   policy: ANYTHING,

@@ -10,6 +10,11 @@ export interface OpenOptions extends MigrationsFromFolderOptions {
   readonly migrations?: string | undefined;
   /** The consistency level of reads. Default 'linearizable'. The variable QUORATE_CONSISTENCY overrides it. */
   readonly consistency?: DatabaseOptions['consistency'];
+  /**
+   * Also wait until `db.local` shows the data and the applied migrations. A replica must copy the data first, which has no time
+   * limit. A client has no `db.local`, and does not wait. Default false.
+   */
+  readonly local?: boolean | undefined;
   /** Name or version of the application's release, as shown in messages and reports about migrations. */
   readonly release?: string | undefined;
   /** Decides automatically what a migration would otherwise leave to an operator. The development database ignores it. */

@@ -38,6 +38,8 @@ export interface ProcessCluster {
   database(name: string, options: DatabaseOptions): Database;
   /** Resolves once the cluster answers, however long that takes. Throws errors that waiting does not solve. */
   reached(database: Database): Promise<void>;
+  /** Resolves once `db.local` shows all that was committed before. Missing for a client. */
+  copied?(database: Database): Promise<void>;
   /** Never rejects. */
   readiness(database: Database): Promise<Readiness>;
   close(): Promise<void>;
@@ -48,6 +50,7 @@ export function clusterOfNode(node: WatchingNode): ProcessCluster {
   return {
     database: (name, options) => node.database(name, options),
     reached: () => node.readyAsMember(),
+    copied: async (database) => node.readyWithData(await untilAnswered(database)),
     async readiness() {
       const { value, isCurrent } = await request.latest();
       if (value !== undefined && isCurrent) return value;
@@ -84,7 +87,9 @@ export function clusterOfMember(node: WatchingNode): ProcessCluster {
 export function clusterOfClient(client: ClusterClient): ProcessCluster {
   return {
     database: (name, options) => client.database(name, options),
-    reached: untilAnswered,
+    async reached(database) {
+      await untilAnswered(database);
+    },
     readiness: (database) =>
       probe(database).then(
         () => SERVING,
@@ -94,18 +99,22 @@ export function clusterOfClient(client: ClusterClient): ProcessCluster {
   };
 }
 
-/** A linearizable read needs a leader with a majority, and valid credentials. This one is exempt from schema checks. */
-async function probe(database: Database): Promise<void> {
+/**
+ * A linearizable read needs a leader with a majority, and valid credentials. This one is exempt from schema checks.
+ * Returns its log index.
+ */
+async function probe(database: Database): Promise<number> {
   const observer = schemaAccess(database).observer();
   asOperator(observer);
   try {
-    await observer.query('select 1', [], { consistency: 'linearizable', timeoutMs: PROBE_MS });
+    const options = { consistency: 'linearizable', timeoutMs: PROBE_MS } as const;
+    return (await observer.execute('select 1', [], options)).index;
   } finally {
     await observer.close();
   }
 }
 
-async function untilAnswered(database: Database): Promise<void> {
+async function untilAnswered(database: Database): Promise<number> {
   const notice = new Notice(systemClock, log);
   for (;;) {
     try {

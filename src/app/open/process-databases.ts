@@ -84,6 +84,7 @@ export class ProcessDatabases {
         development = new DevelopmentMigrations(database, resolve(folder), options);
         await withMigrationNotice(database, development.reload());
       }
+      if (options.local) await cluster.copied?.(database);
       return { database: this.#forApplication(database, cluster, development), development };
     } catch (error) {
       development?.close();

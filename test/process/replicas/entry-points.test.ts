@@ -1,8 +1,13 @@
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type QuorateNode, type ReplicaOptions, startNode } from '../../../dist/index.js';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import {
+  openDatabase,
+  type QuorateNode,
+  type ReplicaOptions,
+  startNode,
+} from '../../../dist/index.js';
 import { DropInProject } from '../../support/processes/drop-in-project.ts';
 import {
   answerOf,
@@ -56,6 +61,20 @@ afterAll(async () => {
   await stopAll();
   rmSync(project.root, { recursive: true });
 });
+
+test.for(['1', '0'])(
+  'with QUORATE_REPLICA=%s, openDatabase can wait until db.local has the data and its migrations',
+  async (isReplica) => {
+    const [name, migrations] = [`shop${isReplica}`, directoryForTest('migrations')];
+    writeFileSync(join(migrations, '0001_item.sql'), 'CREATE TABLE item (name)');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv('QUORATE_REPLICA', isReplica);
+    vi.stubEnv('QUORATE_SERVERS', member.address);
+    vi.stubEnv('TMPDIR', directoryForTest('replica'));
+    await using db = await openDatabase({ name, migrations, local: true });
+    expect(db.local?.all('SELECT * FROM item')).toEqual(isReplica === '1' ? [] : undefined);
+  },
+);
 
 describe('startNode', () => {
   test.for(['neither', 'address', 'bind'])(
