@@ -30,8 +30,12 @@ export function watch(context: RequestContext, after: number, sink: WatchSink): 
   return answer;
 }
 
-/** A node that is cut off, or gets no entries, must not say that nothing has changed. The client asks the leader. */
+/**
+ * A node that is cut off, or gets no entries, must not say that nothing has changed. Nor may a detached one, which would
+ * report the changes of long ago. The client asks the leader.
+ */
 function staleRefusal({ node }: RequestContext, after: number): RequestFailure | undefined {
+  if (node.localData.isDetached()) return failures.DETACHED;
   const { applied, ageMs, lag } = node.localData.staleness();
   const isStale = applied <= after && ageMs > LONG_POLL_MS;
   return isStale ? failures.tooStale(ageMs, lag) : undefined;
