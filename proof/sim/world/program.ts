@@ -33,8 +33,6 @@ import type { SimulatedProcess } from './process.ts';
 
 /** Delay between the threads of program and consensus, in ms. */
 const HOP_MS = 0.2;
-/** The same value as in `HostedNode`. */
-const BEHIND_MS = 200;
 /** Mean times between two pauses of a program, and of each pause: some are longer than a transaction may be idle. */
 const FREEZE_EVERY_MS = 10_000;
 const FREEZE_MS = 2_000;
@@ -212,21 +210,14 @@ export class HostingProgram implements InProcessNode {
     return fork && new HostedTransaction(fork, life);
   }
 
-  async follow(
-    database: string,
-    grant: Grant,
-    index: LogIndex,
-  ): ReturnType<InProcessNode['follow']> {
-    const { term, voters } = grant;
-    const reached = await new Promise<LogIndex | undefined>((resolve) => {
-      this.#ask({ term, voters, index }, resolve);
-      this.clock.after(BEHIND_MS, () => resolve(undefined));
-    });
+  catchUp(...[{ term, voters }, index, done]: Parameters<InProcessNode['catchUp']>): void {
+    this.#ask({ term, voters, index }, done);
+  }
+
+  follow(database: string, grant: Grant, index: LogIndex): LocalTransaction | undefined {
     const life = this.#current;
-    if (reached === undefined || life === undefined) return undefined;
-    const fork = life.forks.follow(database, grant, index);
-    const proof = reached === 0 ? undefined : { term, index };
-    return fork && { transaction: new HostedTransaction(fork, life), proof };
+    const fork = life?.forks.follow(database, grant, index);
+    return life && fork && new HostedTransaction(fork, life);
   }
 }
 

@@ -1,6 +1,7 @@
 // Bugs in concurrent transactions (M35).
 const profiles = ['concurrent'];
 const clientDraft = 'client/concurrent/client-draft.ts';
+const lagWatch = 'client/in-process/lag-watch.ts';
 
 /** @type {readonly import('./catalogue.js').Mutant[]} */
 export const concurrent = [
@@ -20,7 +21,9 @@ export const concurrent = [
     name: 'draft-begins-unconfirmed-in-the-program',
     rule: 'M35',
     profiles,
-    patches: [[clientDraft, "node.confirm('linearizable', resolve)", 'resolve(node.applied)']],
+    patches: [
+      [lagWatch, "this.#node.confirm('linearizable', resolve)", 'resolve(this.#node.applied)'],
+    ],
   },
   {
     name: 'draft-begins-unconfirmed-at-the-node',

@@ -1,4 +1,4 @@
-import { QuorateError } from '../../common/base/index.ts';
+import { type LogIndex, QuorateError } from '../../common/base/index.ts';
 import { conflict, isDraftConflict, type Step } from '../../common/drafts/index.ts';
 import { classify, splitStatements } from '../../common/sql/index.ts';
 import { asReceived, type DraftWork, type ReplayWork } from '../../common/wire/index.ts';
@@ -47,12 +47,16 @@ export function stepsRequest(
   rows?: DatabaseRequest['rows'],
 ): RunRequest {
   const write = steps.action === 'replay';
+  const request = linearizableRequest(run, LABELS[steps.action]);
+  return { ...request, steps, write, rows, readFrom: write ? 'leader' : undefined };
+}
+
+function linearizableRequest(run: RunRequest, statements: RunRequest['statements']): RunRequest {
   return {
     kind: 'statement',
-    statements: LABELS[steps.action],
-    steps,
-    write,
-    rows,
+    statements,
+    write: false,
+    rows: undefined,
     consistency: 'linearizable',
     minimumIndex: run.minimumIndex,
     maxStalenessMs: undefined,
@@ -60,7 +64,7 @@ export function stepsRequest(
     declaration: run.declaration,
     inTransaction: false,
     database: run.database,
-    readFrom: write ? 'leader' : undefined,
+    readFrom: undefined,
     integers: INTEGER_READERS.auto,
     form: 'indexed',
   };
@@ -88,4 +92,20 @@ export function dispatchSteps<T>(
       }
     },
   );
+}
+
+/** Returns the log index of a linearizable read at the leader. The read has a call of its own, since it may outlast `call`. */
+export async function readIndexOfLeader(
+  { dispatcher }: ClientContext,
+  run: RunRequest,
+  call: Call,
+): Promise<LogIndex> {
+  const statements = [withoutParameters('select 1')];
+  const read: RunRequest = { ...linearizableRequest(run, statements), readFrom: 'leader' };
+  const own = call.detached(0);
+  try {
+    return (await dispatcher.run(read, own, (leader) => leader.run(read, own))).index;
+  } finally {
+    own.finish();
+  }
 }

@@ -44,6 +44,8 @@ import type {
 import { isRead } from '../links/statement-effects.ts';
 import { INTEGER_READERS } from '../rows/results.ts';
 import { CommitGroup } from './commit-group.ts';
+import { decliningTransaction, noChanges } from './declining-transaction.ts';
+import type { LagWatch } from './lag-watch.ts';
 import { firstBigint, type LocalResult, localQuery } from './local-reader.ts';
 import type { InProcessNode, LocalStatementResult, LocalTransaction } from './node.ts';
 import { OutgoingPages } from './outgoing-pages.ts';
@@ -70,6 +72,7 @@ export interface KeptLoan extends Loan {
 /** What the transactions of one client share. */
 export interface Borrower {
   readonly node: InProcessNode;
+  readonly lag: LagWatch;
   readonly reports: ProgressReports;
   /** Whether a request begins a transaction on this thread or, if one is open (`isBorrowed`), runs in it. */
   takes(run: RunRequest, isBorrowed: boolean): boolean;
@@ -258,25 +261,24 @@ export class BorrowingStream implements LinkStream {
       return this.#step('granted', run, call);
     }
     const { grant, ...done } = await this.#stream.run({ ...run, borrows: true }, call);
-    if (grant !== undefined) {
-      const { index } = done;
-      const loan = { grant, index, declaration: run.declaration, proof: undefined, hasRun: false };
-      this.#loan = loan;
-      // The leader counts a transaction as idle only from its grant on.
-      this.#reportedAt = call.clock.now();
-      this.#transaction = await this.#beginOn(loan, run, call);
-      if (grant.isProven) this.#proven();
+    if (grant === undefined) {
+      // The leader runs the transaction already, as for an empty database or in an older release.
+      this.#state = nextStep(this.#state, 'declined').state;
+      return { ...done, results: NO_RESULTS };
     }
-    const isHere = this.#transaction !== undefined;
-    if (isHere)
-      this.#progress = this.#borrower.reports.begin(
-        this.#stream,
-        call.clock.now(),
-        run.lockReason !== undefined,
-      );
-    this.#state = nextStep(this.#state, isHere ? 'granted' : 'declined').state;
-    // Without a grant the leader runs the transaction already, as for an empty database or in an older release.
-    if (grant !== undefined && !isHere) await this.#send(noChanges(grant), 'go on', run, call);
+    const { index } = done;
+    const loan = { grant, index, declaration: run.declaration, proof: undefined, hasRun: false };
+    this.#loan = loan;
+    // The leader counts a transaction as idle only from its grant on.
+    this.#reportedAt = call.clock.now();
+    const begun = await this.#beginOn(loan, run, call);
+    this.#transaction = begun ?? decliningTransaction(grant);
+    // A pipeline needs private pages.
+    if (begun === undefined) this.#loan = { ...loan, grant: { ...grant, mayHold: false } };
+    if (grant.isProven) this.#proven();
+    const hasReason = run.lockReason !== undefined;
+    this.#progress = this.#borrower.reports.begin(this.#stream, call.clock.now(), hasReason);
+    this.#state = nextStep(this.#state, 'granted').state;
     return { ...done, results: NO_RESULTS };
   }
 
@@ -303,16 +305,11 @@ export class BorrowingStream implements LinkStream {
   }
 
   async #beginOn(loan: Loan, run: RunRequest, call: Call): Promise<LocalTransaction | undefined> {
-    const { node } = this.#borrower;
+    const { node, lag } = this.#borrower;
     if (this.#isLeaderLocal) return node.begin(run.database, loan.grant);
-    const following = node.follow(run.database, loan.grant, loan.index);
-    const followed = await call.race(following).catch((error: unknown) => {
-      // The caller has timed out or aborted. If the local transaction still starts later, roll it back.
-      following.then((late) => late?.transaction.end(false), NOTHING);
-      throw error;
-    });
-    loan.proof = followed?.proof;
-    return followed?.transaction;
+    const caughtUp = await call.race(lag.forGrant(loan.grant, loan.index));
+    loan.proof = caughtUp?.proof;
+    return caughtUp && node.follow(run.database, loan.grant, loan.index);
   }
 
   // — statements —
@@ -614,11 +611,6 @@ export class BorrowingStream implements LinkStream {
 /** Whether a request is nothing but a COMMIT or a ROLLBACK. */
 export function endOf(run: RunRequest): 'commit' | 'rollback' | undefined {
   return run.kind === 'statement' ? plainEnd(run.statements[0].sql) : undefined;
-}
-
-/** Returns the changes of a transaction that has done nothing since the write lock was granted. */
-function noChanges({ loanNumber, epoch, sequence, counters }: Grant): TransactionChanges {
-  return { loanNumber, epoch, sequence, command: undefined, counters };
 }
 
 function hasNoBigint({ rows }: LocalResult): boolean {

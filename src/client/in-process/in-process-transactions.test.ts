@@ -1,8 +1,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { TestClock } from '../../../test/fakes/test-clock.ts';
 import { Deadlines, logIndex, pause } from '../../common/base/index.ts';
-import { ANY_VERSION } from '../../common/paths/index.ts';
 import { type Grant, NO_RESULT } from '../../common/wire/index.ts';
 import { Call } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, RunResponse } from '../links/link.ts';
@@ -17,10 +16,14 @@ const BEGIN = runOf('begin immediate');
 
 /** Opens a stream from a follower to a leader that grants the write lock. `hear` gets each request that is sent, and may delay its answer. */
 function openOnFollower(
-  follow: InProcessNode['follow'],
+  follower: Partial<InProcessNode>,
   hear: (run: RunRequest) => unknown = () => undefined,
 ): LinkStream {
-  const node: Partial<InProcessNode> = { address: '127.0.0.1:9002', follow };
+  const node: Partial<InProcessNode> = {
+    address: '127.0.0.1:9002',
+    catchUp: (_grant, index, done) => done(index),
+    ...follower,
+  };
   const leader: Partial<LinkStream> = {
     run: async (run) => {
       await hear(run);
@@ -42,23 +45,18 @@ function openOnFollower(
 }
 
 test('a cancelled BEGIN whose follower is catching up leaves no transaction behind', async () => {
-  const ended: boolean[] = [];
-  const transaction: Partial<LocalTransaction> = { end: (isAccepted) => ended.push(isAccepted) };
-  let catchUp: (followed: Awaited<ReturnType<InProcessNode['follow']>>) => void = () => undefined;
-  const stream = openOnFollower(
-    () =>
-      new Promise((resolve) => {
-        catchUp = resolve;
-      }),
-  );
+  const follow = vi.fn();
+  const catchUp = vi.fn<InProcessNode['catchUp']>();
+  const stream = openOnFollower({ follow, catchUp });
   const call = new Call(new Deadlines(new TestClock()), 100);
   const begun = stream.run(BEGIN, call);
   await nextTurn();
   call.expire();
   await expect(begun).rejects.toThrow('no result within 100 ms');
-  catchUp({ transaction: transaction as LocalTransaction, proof: ANY_VERSION });
+  const [[, index, done]] = catchUp.mock.calls;
+  done(index);
   await nextTurn();
-  expect(ended).toEqual([false]);
+  expect(follow).not.toHaveBeenCalled();
 });
 
 test.each([[[50]], [[170, 690]], [[690]]])(
@@ -72,9 +70,8 @@ test.each([[[50]], [[170, 690]], [[690]]])(
       end: () => undefined,
     };
     const heardAt: number[] = [];
-    const stream = openOnFollower(
-      async () => ({ transaction: transaction as LocalTransaction, proof: ANY_VERSION }),
-      () => heardAt.push(clock.now()),
+    const stream = openOnFollower({ follow: () => transaction as LocalTransaction }, () =>
+      heardAt.push(clock.now()),
     );
     const send = (run: RunRequest) => clock.until(stream.run(run, new Call(deadlines, 60_000)));
     await send(BEGIN);
@@ -104,13 +101,10 @@ test("a follower's transaction sends no keep-alive for the time that it has wait
     end: () => undefined,
   };
   const heard: RunRequest[] = [];
-  const stream = openOnFollower(
-    async () => ({ transaction: transaction as LocalTransaction, proof: ANY_VERSION }),
-    (run) => {
-      heard.push(run);
-      return pause(clock, 10 * IDLE_MS);
-    },
-  );
+  const stream = openOnFollower({ follow: () => transaction as LocalTransaction }, (run) => {
+    heard.push(run);
+    return pause(clock, 10 * IDLE_MS);
+  });
   for (const run of [BEGIN, runOf('insert into t values (1)')])
     await clock.until(stream.run(run, new Call(deadlines, 60_000)));
   expect(heard).toHaveLength(1);

@@ -4,6 +4,7 @@ import { FastPaths } from '../../common/paths/index.ts';
 import type { Call } from '../call.ts';
 import type { Endpoint, LinkStream, RunRequest, StreamOptions } from '../links/link.ts';
 import { type Borrower, BorrowingStream, type KeptLoan } from './borrowing-stream.ts';
+import { LagWatch } from './lag-watch.ts';
 import { type InProcessNode, type LocalStatementResult, statementOf } from './node.ts';
 import { type Pipeline, PipelinedStream } from './pipelined-stream.ts';
 import { ProgressReports } from './progress-reports.ts';
@@ -25,6 +26,7 @@ const VIRTUAL_BUSY_MS = 1;
  */
 export class InProcessTransactions implements Borrower {
   readonly node: InProcessNode;
+  readonly lag: LagWatch;
   readonly reports: ProgressReports;
   readonly #paths: FastPaths;
   readonly #kept = new Map<string, KeptLoan>();
@@ -35,6 +37,7 @@ export class InProcessTransactions implements Borrower {
   constructor(node: InProcessNode, clock: Clock) {
     this.reports = new ProgressReports(clock);
     this.node = node;
+    this.lag = new LagWatch(node, clock);
     this.#paths = new FastPaths(node.forcedPaths);
   }
 
@@ -55,6 +58,7 @@ export class InProcessTransactions implements Borrower {
 
   takes(run: RunRequest, isBorrowed: boolean): boolean {
     if (run.kind !== 'statement') return false;
+    if (!isBorrowed && this.node.isDetached) return false;
     const situation = isBorrowed ? 'borrowed' : 'leader';
     return this.#paths.takes('application-transaction', statementOf(run), situation);
   }

@@ -33,7 +33,9 @@ class Neighbour implements InProcessNode {
 
   resume(): undefined {}
 
-  async follow(): Promise<undefined> {}
+  catchUp(): void {}
+
+  follow(): undefined {}
 
   confirm(consistency: 'linearizable' | 'lease' | number, done: Done): void {
     this.asked.push(consistency);

@@ -85,6 +85,8 @@ export class Process {
   forks: Forks | undefined;
   /** For how long each of the next requests keeps the SQL thread busy. */
   readonly statementMs: number[] = [];
+  /** Delay of each message to the SQL thread, so that the node applies its log late. It must never be lowered. */
+  sqlDelayMs = 0;
   readonly events: NodeEvent[] = [];
   /** SQL texts that were sent to the SQL thread. */
   readonly posted: string[] = [];
@@ -157,7 +159,9 @@ export class Cluster {
       if (message.kind === 'submit' && message.work.action === 'statement') {
         process.posted.push(message.work.sql);
       }
-      post.call(machine, message, transfer);
+      const send = (): void => post.call(machine, message, transfer);
+      if (process.sqlDelayMs === 0) send();
+      else clock.after(process.sqlDelayMs, send);
     };
     let here: Pick<NodeOptions, 'shortReader' | 'forks' | 'directory'> = {
       directory: { find: () => undefined },
