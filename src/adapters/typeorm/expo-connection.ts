@@ -1,4 +1,4 @@
-import process from 'node:process';
+import { warnOfAdapter } from '../../client/index.ts';
 import { isDate, shareClass } from '../../common/base/index.ts';
 import {
   AdapterConnection,
@@ -9,7 +9,7 @@ import type { ExpoDatabase, ExpoResult, ExpoStatement } from './expo-types.ts';
 import { executeWithIds } from './inserted-ids.ts';
 
 const NOT_ISOLATED =
-  "this DataSource runs all its transactions on one connection, so if two overlap, the writes of a failed one can be committed. Pass it to isolateTransactions from 'quorate/typeorm'. With @nestjs/typeorm, do that in dataSourceFactory (docs/integrations/typeorm.md#nestjs)";
+  'this DataSource runs all its transactions on one connection, so if two overlap, the writes of a failed one can be committed. Pass it to isolateTransactions of quorate/typeorm. With @nestjs/typeorm, do that in dataSourceFactory (docs/integrations/typeorm.md#nestjs)';
 
 /** What the connections of one `DataSource` share. */
 interface Source {
@@ -78,7 +78,7 @@ export class ExpoConnection implements ExpoDatabase {
   #warnOfSharing(): void {
     if (this.#source.hasWarned) return;
     this.#source.hasWarned = true;
-    process.emitWarning(NOT_ISOLATED, 'QuorateWarning');
+    warnOfAdapter(this.#settings.database, NOT_ISOLATED);
   }
 
   async #execute(sql: string, values: readonly unknown[] = []): Promise<ExpoResult> {

@@ -1,5 +1,6 @@
 import { QuorateError, refuseOtherVersion } from '../../common/base/index.ts';
 import type { StatementResult } from '../../common/wire/index.ts';
+import { invalidArgument } from '../call-errors.ts';
 import type { DatabaseRequest } from '../links/link.ts';
 import { NO_OPTIONS } from '../options.ts';
 import { ExecutorBase } from '../statements/executor.ts';
@@ -88,6 +89,11 @@ export async function withDatabaseNamed<T>(
 /** Whether adapters default to `settleOutcomes` and `strictDates`. False for an application's wrapper of a database. */
 export function hasSafeDefaults(handle: object | undefined): boolean {
   return handle instanceof TransactionalHandle && databaseHandleOf(handle).hasSafeDefaults;
+}
+
+/** Emits a process warning for a programming mistake that an adapter has noticed on this database. */
+export function warnOfAdapter(handle: object, message: string): void {
+  if (handle instanceof DatabaseHandle) handle.context.warn?.(invalidArgument(message));
 }
 
 function requireInstance<T>(handle: object, type: abstract new (...args: never[]) => T): T {
