@@ -35,6 +35,7 @@ export {
   quorateErrorOf,
   type Readiness,
   type Role,
+  type TableName,
   type Term,
   type Value,
 } from './common/base/public.ts';
@@ -59,4 +60,5 @@ export type {
 export type { TlsOptions, TlsTrust } from './common/platform/public.ts';
 export { sql } from './common/sql/template.ts';
 export { timestamp } from './common/sql/timestamp.ts';
+export { casefold, searchKey } from './common/unicode/public.ts';
 export * from './migrations/public.ts';

@@ -89,6 +89,8 @@ export interface Calls {
   admitBackup(file: ReplicatedFile, source: string | undefined): void;
   /** Returns the name of the database; undefined for one in memory. */
   open(id: number, options: OpenOptions): string | undefined;
+  /** From now on, the connection behaves as if there were no built-in REGEXP. */
+  hideRegexp(id: number): void;
   /** Throws if SQLite cannot compile the statement. */
   compile(id: number, sql: string): Compiled;
   /** Only the caller's thread notices when the program changes its time zone. */
@@ -134,4 +136,9 @@ export interface Answer {
   readonly state: 'plain' | 'customized' | 'in transaction';
   /** Sent once, if this process has a node and its reads use the lease. */
   readonly replica?: SharedReplica | undefined;
+}
+
+/** Whether a statement may call REGEXP. Only then does a program with its own have to ask (`thread/regexp-calls.ts`). */
+export function mentionsRegexp(sql: string): boolean {
+  return /regexp/i.test(sql);
 }

@@ -89,6 +89,15 @@ describe.skipIf(!hasSqlite3)('an import has what SQLite reads, and changes no fi
     await expectImported(directory, join(directory, 'resized'));
   });
 
+  test('a file with an index on a text key can get another page size', async () => {
+    const index = `CREATE INDEX by_key ON t (lower(text)); PRAGMA writable_schema = ON;
+      UPDATE sqlite_schema SET sql = replace(sql, 'lower', 'quorate_casefold');`;
+    const path = join(leftBy(`PRAGMA page_size = 8192; ${ROWS} ${index}`), 'app.db');
+    const file = await openImportedFile('app', path, () => undefined);
+    await file.close();
+    expect(file.path).toBe(path);
+  });
+
   test('a file whose first transaction was cut off is empty', async () => {
     const directory = leftBy(`PRAGMA cache_size = 1; BEGIN; ${ROWS}`);
     const path = join(directory, 'app.db');

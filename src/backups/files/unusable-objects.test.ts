@@ -69,7 +69,7 @@ describe.skipIf(!hasSqlite3)('a file made by the sqlite3 program', () => {
     expect(said).toContain('trigger feeds (it depends on f)');
     expect(said).toContain('trigger hashes (no such function: sha3)');
     expect(said).toContain('index numbers (no such collation sequence: uint)');
-    expect(said).toContain('table checked (no such function: REGEXP)');
+    expect(said).toContain('table checked (unsafe use of REGEXP()');
     expect(said).toContain('view v (no such function: median_of)');
     expect(said).not.toMatch(/good|f_content/);
   });

@@ -23,6 +23,7 @@ export type {
   MemberCondition,
   NodeId,
   Role,
+  TableName,
   Term,
   Value,
 } from './types.ts';

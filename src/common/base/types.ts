@@ -177,3 +177,9 @@ export type LockReason =
   | 'last-retry'
   | 'contention'
   | 'older-leader';
+
+/** A table or view, and its database. */
+export interface TableName {
+  readonly database: string;
+  readonly table: string;
+}

@@ -11,6 +11,7 @@ import type {
   NodeId,
   Readiness,
   Role,
+  TableName,
   Term,
 } from '../base/public.ts';
 
@@ -127,6 +128,8 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** Why the node's recent `lease` reads got no lease, and so cost as much as `linearizable` ones. */
   readonly noLeaseReason?: string | undefined;
+  /** While a member lacks the text keys: up to ten tables and views that use them. Missing in releases that lack them. */
+  readonly textKeyTables?: readonly TableName[] | undefined;
   /** Set on a node with the option `replica`. */
   readonly replica?: ReplicaReport | undefined;
   /** On the leader: the nodes with the option `replica` to which it sends the log; undefined = none. */

@@ -25,6 +25,7 @@ export * from './statement-shape.ts';
 export * from './statements.ts';
 export * from './table-references.ts';
 export * from './template.ts';
+export * from './text-key-calls.ts';
 export * from './timestamp.ts';
 export * from './tokenizer.ts';
 export * from './vector-definitions.ts';

@@ -1,4 +1,5 @@
 import { SQLITE } from '../../common/base/index.ts';
+import { TextFunctions } from './functions/text-functions.ts';
 import type { EngineOptions } from './options.ts';
 import { Vectors } from './vectors/vectors.ts';
 import { registerVfs } from './vfs/register-vfs.ts';
@@ -40,6 +41,7 @@ export function runOnFile(
   });
   // VACUUM creates each table and index again, which fails if a function of theirs is missing.
   const { functions } = new Vectors(library, new Map());
+  const { keys } = new TextFunctions(library, () => false);
   library.link();
   const opening = exports.sqlite3_open_v2(library.constantText(name), library.out, OPEN_FLAGS, 0);
   const db = library.words[library.out >> 2];
@@ -50,7 +52,7 @@ export function runOnFile(
   try {
     check(opening);
     for (const option of QUOTED_STRINGS) library.configure(db, option, 1);
-    for (const each of functions) library.addFunction(db, each);
+    for (const each of [...functions, ...keys]) library.addFunction(db, each);
     // In this mode a write-ahead log needs no shared memory (sqlite.org/wal.html#noshm).
     const sql = library.constantText(`PRAGMA locking_mode = EXCLUSIVE; ${script}`);
     check(exports.sqlite3_exec(db, sql, 0, 0, 0));

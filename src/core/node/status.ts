@@ -49,6 +49,7 @@ export function nodeStatus(
     replica: parts.subscription?.report(),
     replicas: parts.subscribers.report(),
     memberAbilities: parts.otherMembers.abilities,
+    textKeyTables: parts.otherMembers.textKeyTables,
     blockers: parts.router.context.activity.blockers(),
     longQueues: parts.router.context.activity.longQueues(),
     counters: { ...parts.counters, syncs: log.syncs, entriesWritten: log.entriesWritten },

@@ -3,8 +3,10 @@ import { foldCase } from '../../common/sql/index.ts';
 
 const REASON =
   "because statements run on the cluster's leader, which cannot call into this process";
-/** SQLite's two messages. The second is for a function in a table's definition. */
-const MISSING = /(?:no such|unknown) function: ["`[]?([^\s"`\](;,]+)/;
+/** SQLite's messages. The second is for a function in a table's definition, and the third for REGEXP in a stored schema. */
+const MISSING = /(?:no such function:|unknown function:|unsafe use of) ["`[]?([^\s"`\](;,]+)/;
+/** The drivers lack this function, so programs register their own, and give it different meanings. */
+const REGEXP = 'regexp';
 
 /**
  * The SQL functions that the application has registered on a connection. They are never called. Many programs register
@@ -12,17 +14,24 @@ const MISSING = /(?:no such|unknown) function: ["`[]?([^\s"`\](;,]+)/;
  */
 export class OwnFunctions {
   readonly #rowsOf: (sql: string) => Value[][];
+  readonly #hideRegexp: () => void;
   readonly #names = new Set<string>();
   #builtIn: ReadonlySet<Value> | undefined;
 
-  constructor(rowsOf: (sql: string) => Value[][]) {
+  constructor(rowsOf: (sql: string) => Value[][], hideRegexp: () => void) {
     this.#rowsOf = rowsOf;
+    this.#hideRegexp = hideRegexp;
   }
 
-  /** Throws NOT_SUPPORTED for the name of a built-in function, which would silently answer in its place. */
+  get hasRegexp(): boolean {
+    return this.#names.has(REGEXP);
+  }
+
+  /** Throws NOT_SUPPORTED for the name of a built-in function, which would silently answer in its place. REGEXP is hidden instead. */
   register(name: string): void {
     this.#builtIn ??= new Set(this.#rowsOf('SELECT lower(name) FROM pragma_function_list').flat());
-    if (this.#builtIn.has(foldCase(name))) {
+    if (foldCase(name) === REGEXP) this.#hideRegexp();
+    else if (this.#builtIn.has(foldCase(name))) {
       const text = `Quorate: the built-in function ${name}() cannot be replaced, ${REASON}: use the built-in one, or compute the value in JavaScript`;
       throw new QuorateError('NOT_SUPPORTED', text);
     }

@@ -20,6 +20,7 @@ import type {
   ResultForm,
   RunResult,
 } from '../protocol.ts';
+import { mentionsRegexp } from '../protocol.ts';
 import { Bridge, resultOf } from './bridge.ts';
 import { noteOpened } from './opened-flag.ts';
 import { OwnFunctions } from './own-functions.ts';
@@ -105,6 +106,10 @@ export class SyncConnection {
   readonly #compiled = new TextCache<Compiled>();
   readonly functions = new OwnFunctions(
     (sql) => this.query(sql, [], { bigints: false, rows: 'all' }).rows,
+    () => {
+      this.#compiled.clear();
+      this.#call('hideRegexp', [this.#id]);
+    },
   );
 
   /** All methods throw what `errorOf` returns. */
@@ -160,6 +165,7 @@ export class SyncConnection {
       reader !== undefined &&
       this.#name !== undefined &&
       this.#state === 'plain' &&
+      !(this.functions.hasRegexp && mentionsRegexp(sql)) &&
       historyReadBy(sql) === undefined &&
       pragmaTablesIn(sql).length === 0
     ) {

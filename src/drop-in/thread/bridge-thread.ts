@@ -73,6 +73,7 @@ const handlers: Handlers = {
     connections.set(id, new BridgedConnection(await cluster.database(name), options));
     return name;
   },
+  hideRegexp: (id) => connectionOf(id).hideRegexp(),
   compile: (id, sql) => connectionOf(id).compile(sql),
   run: (id, sql, values, form, timeZone) => connectionOf(id).run(sql, values, form, timeZone),
   exec: (id, script, timeZone) => connectionOf(id).exec(script, timeZone),

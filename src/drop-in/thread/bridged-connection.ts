@@ -28,6 +28,7 @@ import {
   COPIED_PAGES,
   type Compiled,
   IS_CANCELLED,
+  mentionsRegexp,
   type OpenOptions,
   type ResultForm,
   type RunResult,
@@ -35,6 +36,7 @@ import {
 } from '../protocol.ts';
 import { deserialize, serialized } from './copies.ts';
 import type { LeaderWatch } from './leader-watch.ts';
+import { callsRegexp } from './regexp-calls.ts';
 
 interface Place {
   readonly database: Database;
@@ -42,6 +44,8 @@ interface Place {
   readonly watch?: LeaderWatch;
   close?(): Promise<void>;
 }
+
+const TEMPORARY = "SELECT 1 FROM pragma_table_list(?) WHERE schema = 'temp'";
 
 /** For each database, the connection of this thread whose transaction has the write lock. */
 const writers = new WeakMap<Database, BridgedConnection>();
@@ -56,6 +60,7 @@ export class BridgedConnection {
   readonly #settings: { busy_timeout: number; cache_size: number };
   /** The caller's zone at its latest statement. */
   #timeZone = 'GMT';
+  #hidesRegexp = false;
   /** Settles when all copies have ended. */
   #copies: Promise<unknown> = Promise.resolve();
 
@@ -108,7 +113,24 @@ export class BridgedConnection {
     return await watch[cleansUp ? 'limit' : 'run'](database, this.#settings.busy_timeout, call);
   }
 
+  hideRegexp(): void {
+    this.#hidesRegexp = true;
+  }
+
+  /** Throws what SQLite would without the built-in REGEXP, if the statement calls it. */
+  async #refuseRegexp(sql: string): Promise<void> {
+    const isCalled = await callsRegexp(sql, {
+      compile: (probe) => this.#describe(probe),
+      isTemporary: async (table) => {
+        const found = await this.#watched(() => this.#connection.execute(TEMPORARY, [table]));
+        return found.rows.length > 0;
+      },
+    });
+    if (isCalled) throw new QuorateError('SQLITE_ERROR', 'no such function: REGEXP');
+  }
+
   async compile(text: string): Promise<Compiled> {
+    if (this.#hidesRegexp && mentionsRegexp(text)) await this.#refuseRegexp(text);
     const sql = withoutFileSetting(text);
     const statement = classify(sql);
     // A reading pragma may name a database that only this connection has attached.
@@ -170,6 +192,7 @@ export class BridgedConnection {
     values: readonly Value[],
     how: ExecuteOptions,
   ): Promise<Pick<RunResult, 'columns' | 'rows'>> {
+    if (this.#hidesRegexp && mentionsRegexp(text)) await this.#refuseRegexp(text);
     const connection = this.#connection;
     const { database } = this.#place;
     const run = (query: string) => this.#watched(() => connection.execute(query, []));

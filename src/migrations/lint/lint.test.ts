@@ -28,6 +28,17 @@ describe('statements that destroy data', () => {
   });
 });
 
+it('tells of the text keys once, at the first migration that stores a call of one', () => {
+  const entries = [
+    'create table t (a, b); update t set b = quorate_casefold(a) where b is null',
+    'create index i on t (quorate_search_key(a))',
+    'create index j on t (quorate_casefold(a))',
+  ].map((sql, i) => sqlMigration(`000${i + 1}_x`, sql, { kind: 'expand' }));
+  const migrations = defineMigrations({ entries });
+  expect(lintTried(migrations)).toMatchObject([{ code: 'V4', level: 'info', migration: '0002_x' }]);
+  expect(lintTried(migrations, [], new Set(['0003_x']))).toEqual([]);
+});
+
 describe('statements that break older code', () => {
   it.each([
     ['C1', 'error', 'alter table t rename to u; create view t as select * from u'],

@@ -1,4 +1,5 @@
 import type { MigrationDryRun } from '../../common/migration-rules/public.ts';
+import { classify, splitStatements, textKeyFunction } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
 import { compareNumbers, numberOf } from '../numbers.ts';
 import type { Step } from '../steps.ts';
@@ -36,7 +37,33 @@ export function lintTried(
     if (step.step === 'sql' && isBlankText(step.sql)) findings.push(empty(name));
     findings.push(...new Review(step, tables.get(name)).findings());
   }
-  return [...findings, ...withoutKind(withoutStatedKind)];
+  return [...findings, ...withoutKind(withoutStatedKind), ...firstTextKey(migrations, only)];
+}
+
+/** Tells of the tools that lack the text keys, once: at the first migration that stores a call of one in the schema. */
+function firstTextKey(
+  migrations: Migrations,
+  only: ReadonlySet<string> | undefined,
+): LintFinding[] {
+  for (const { name } of migrations.program.manifest.entries) {
+    const step = migrations.step(name);
+    const key = step?.step === 'sql' ? storedTextKey(step.sql) : undefined;
+    if (key === undefined) continue;
+    if (only?.has(name) === false) return [];
+    const text = `only Quorate has ${key}(), so plain sqlite3 cannot write to a table that uses it, and tools that replay migrations in their own SQLite, as Prisma does in its shadow database, may fail on this one`;
+    const fix =
+      'nothing, unless you need such a tool. Then store the key in an ordinary column, and fill it with casefold() or searchKey() from the package';
+    return [finding('V4', 'info', name, text, fix)];
+  }
+  return [];
+}
+
+function storedTextKey(script: string): string | undefined {
+  if (textKeyFunction(script) === undefined) return undefined;
+  const definitions = splitStatements(script).filter((sql) =>
+    ['create', 'alter'].includes(classify(sql).kind),
+  );
+  return textKeyFunction(definitions.join('\n'));
 }
 
 /** Whether a migration was loaded from a directory. Loading sorts them, so lint need not check their numbering. */

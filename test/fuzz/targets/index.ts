@@ -17,6 +17,7 @@ import { identityTarget } from './identity.ts';
 import { lz4BlockTarget, lz4FrameTarget } from './lz4.ts';
 import { raftCoreTarget } from './raft-core.ts';
 import { raftStreamTarget } from './raft-stream.ts';
+import { regexpTarget } from './regexp.ts';
 import { segmentsTarget } from './segments.ts';
 import { sessionTarget } from './session.ts';
 import { snapshotContentTarget } from './snapshot-content.ts';
@@ -46,4 +47,5 @@ export const TARGETS: readonly Target[] = [
   deltaTarget,
   stepsTarget,
   ticketsTarget,
+  regexpTarget,
 ];

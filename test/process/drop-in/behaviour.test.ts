@@ -99,6 +99,31 @@ test('a function can be registered, but neither used nor put in place of a built
   ]);
 });
 
+test("the built-in REGEXP never answers in place of the application's own", async () => {
+  const printed = await run(`
+    const db = new Database('regexp.db');
+    db.exec("CREATE TABLE regexp (regexp TEXT UNIQUE); INSERT INTO regexp (regexp) VALUES ('Abc')");
+    const early = db.prepare("SELECT count(*) FROM regexp WHERE regexp REGEXP '^A'").pluck();
+    const builtIn = early.get();
+    db.function('REGEXP', (pattern, text) => 1);
+    db.exec(\`CREATE VIEW stored AS SELECT 'a' REGEXP 'a'; CREATE TABLE log (a REFERENCES regexp (regexp));
+      CREATE TRIGGER logs AFTER INSERT ON log WHEN new.a REGEXP 'a' BEGIN SELECT 1; END;
+      INSERT INTO regexp (regexp) SELECT regexp || '!' FROM regexp AS regexp\`);
+    const uses = [
+      "SELECT regexp, \\"regexp\\"('a', regexp) FROM regexp",
+      "SELECT 'a' NOT REGEXP ('b')",
+      'SELECT * FROM stored',
+      "INSERT INTO log VALUES (NULL)",
+      "CREATE TABLE later (a); SELECT regexp('a', a) FROM later",
+      "CREATE VIEW temp.v AS SELECT regexp('a', 'a')",
+      "CREATE TEMP TABLE scratch (a); CREATE TRIGGER s AFTER INSERT ON scratch WHEN new.a REGEXP 'a' BEGIN SELECT 1; END",
+    ];
+    const codes = [codeOf(() => early.get()), ...uses.map((sql) => codeOf(() => db.exec(sql)))];
+    const typo = codeOf(() => db.prepare('SELECT regexp FROM regexp WHERE AND'));
+    print(builtIn, [...new Set(codes)], typo, db.prepare('SELECT count(regexp) FROM regexp').pluck().get());`);
+  expect(printed).toEqual([1, ['NOT_SUPPORTED'], 'SQLITE_ERROR', 2]);
+});
+
 test("queries of the schema find only the application's tables", async () => {
   const queries = [
     'SELECT * FROM sqlite_master',

@@ -134,6 +134,7 @@ export const STATUS_FIELDS = {
       }),
     ),
   ),
+  textKeyTables: optional(listOf(objectOf({ database: text(), table: text() }))),
   blockers: optional(ACTIVITY_ENTRIES),
   longQueues: optional(
     listOf(

@@ -45,6 +45,9 @@ export const IS_REPLICA = 8192n;
 /** Set beside `ABILITIES` by a replica that offers connections to its leader, and by a member that takes them. */
 export const OFFERED_CONNECTIONS = 16384n;
 
+/** Capability bit: the node has quorate_casefold() and quorate_search_key(), which a schema may use. */
+export const TEXT_KEYS = 32768n;
+
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning.
@@ -58,7 +61,8 @@ export const ABILITIES =
   OLD_NAMES |
   READ_LEASES |
   READS_FORMAT_2 |
-  SORTED_FILL;
+  SORTED_FILL |
+  TEXT_KEYS;
 
 /** Identifies one start of a node. Peers remember it, to detect a restart from an outdated copy of its directory. */
 export interface StartRecord {

@@ -22,6 +22,7 @@ import {
   setsSpilling,
 } from '../authorizer.ts';
 import type { Share } from '../budgets/connection-shares.ts';
+import { prepareOlderFunctionList } from '../compat/statements/older-function-list.ts';
 import { Execution, type RunningStatement } from '../execution.ts';
 import type { FileHandle } from '../file-handle.ts';
 import type { ConnectionOptions, PinPolicy, PragmaResult } from '../options.ts';
@@ -237,6 +238,7 @@ export class Connection extends Execution {
     const forget = this.library.constantText('PRAGMA writable_schema=RESET');
     const code = file.unchecked(() => this.library.exports.sqlite3_exec(db, forget, 0, 0, 0));
     if (code !== SQLITE.OK) throw this.errorOf(code);
+    this.library.foreignRegexp.schemaDiscarded(db);
   }
 
   /** Discards the parsed schema and the cached statements. SQLite parses the schema again when it next needs it. */
@@ -252,8 +254,8 @@ export class Connection extends Execution {
    */
   prepare(sql: string, usual: DoubleQuotes = 'names'): Statement | undefined {
     const quotes = allowsQuotedStrings(sql) ? 'names-and-texts' : usual;
-    const description = prepareDescription(this, sql, quotes);
-    if (description !== undefined) return description;
+    const substitute = prepareDescription(this, sql, quotes) ?? prepareOlderFunctionList(this, sql);
+    if (substitute !== undefined) return substitute;
     if (this.names.arePlain) return this.prepareAsIs(sql, quotes);
     return this.names.prepare(
       (on, how) => on.prepareAsIs(sql, how),
@@ -266,8 +268,8 @@ export class Connection extends Execution {
   prepareAsIs(sql: string, quotes: DoubleQuotes = 'names'): Statement | undefined {
     this.assertOutsideOwnCall();
     const { schema } = this.file.visible;
-    if (schema !== this.file.schema) this.#reloadSchema(schema);
     if (schema !== this.#idleSchema) this.#forgetIdle(schema);
+    if (schema !== this.file.schema) this.#reloadSchema(schema);
     const known = this.privileged ? undefined : this.#idle.take(sql);
     if (known === undefined) {
       const statement = this.#compile(utf8(sql), 0, quotes, sql);
@@ -286,6 +288,8 @@ export class Connection extends Execution {
     this.#idle.clear();
     this.#idleSchema = schema;
     this.indexConstants = undefined;
+    // This connection may itself have dropped what kept it from having REGEXP. Only parsing the schema again tells.
+    if (this.library.foreignRegexp.isLacking(this.db)) this.file.schema = undefined;
   }
 
   /**
@@ -402,7 +406,8 @@ export class Connection extends Execution {
     const { sql } = statement;
     const refused = this.file.hooks.definition?.(sql) ?? this.vectorChecks.definitionRefused(sql);
     if (refused === undefined) return;
-    statement.release();
+    // From the cache, a second attempt would get the statement without this check.
+    this.#finalize(statement);
     throw new QuorateError('SCHEMA_UNUSABLE', refused, { rawCode: SQLITE.ERROR });
   }
 

@@ -42,6 +42,7 @@ const LASTING: ReadonlySet<string> = new Set(
 
 /** What a statement, or a trigger that it fires, may do. */
 export interface ProgramEffects {
+  /** REGEXP counts as a loop, since one call can take long. */
   hasLoop: boolean;
   changesConnection: boolean;
   defersForeignKey: boolean;
@@ -69,7 +70,7 @@ export function effectsOf(on: CallerConnection, sql: string, quotes: DoubleQuote
   };
   readProgram(on.prepare(`EXPLAIN ${sql}`, quotes), (opcode, row) => {
     const conflict = conflictModeOf(opcode, row);
-    effects.hasLoop ||= LOOPS.has(opcode);
+    effects.hasLoop ||= LOOPS.has(opcode) || callsRegexp(opcode, row);
     effects.changesConnection ||= LASTING.has(opcode);
     effects.defersForeignKey ||= opcode === 'FkCounter' && row.double(COLUMN.p1) !== 0;
     effects.writesVirtualTable ||= opcode === 'VUpdate';
@@ -77,6 +78,10 @@ export function effectsOf(on: CallerConnection, sql: string, quotes: DoubleQuote
     effects.keepsChangesOnConflict ||= conflict === CONFLICT.fail;
   });
   return effects;
+}
+
+function callsRegexp(opcode: string, row: Statement): boolean {
+  return (opcode === 'Function' || opcode === 'PureFunc') && row.text(COLUMN.p4) === 'regexp(2)';
 }
 
 function conflictModeOf(opcode: string, row: Statement): number | undefined {

@@ -17,6 +17,14 @@ export const FUNCTION = {
   directOnly: 0x80001,
 } as const;
 
+/** An SQL function that can be added to connections. */
+export interface SqlFunction {
+  readonly name: Pointer;
+  readonly arity: number;
+  readonly flags: number;
+  readonly call: number;
+}
+
 /** The functions of sqlite3.wasm that the engine calls. 64-bit integers are BigInt. */
 export interface SqliteExports {
   readonly __indirect_function_table: WebAssembly.Table;

@@ -3,7 +3,8 @@ import type { TimeZone } from '../../../common/time-zones/index.ts';
 import type { Allowance } from '../budgets/allowance.ts';
 import type { EngineOptions } from '../options.ts';
 import { FaultInjector, type InjectorExports } from './fault-injector.ts';
-import { type Pointer, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
+import { ForeignRegexp } from './foreign-regexp.ts';
+import { type Pointer, type SqlFunction, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
 import { sqliteImports } from './sqlite-imports.ts';
 import { type NumberFunction, type TypedFunction, trampolines } from './trampolines.ts';
 
@@ -23,13 +24,7 @@ export function sqliteError(rawCode: number, message: string, offset?: number): 
   return new QuorateError(code, message, { rawCode, extendedCode: code, offset });
 }
 
-/** An SQL function that can be added to connections. */
-export interface SqlFunction {
-  readonly name: Pointer;
-  readonly arity: number;
-  readonly flags: number;
-  readonly call: number;
-}
+export type { SqlFunction };
 
 /**
  * One instance of sqlite3.wasm: its functions and its heap. Growing the heap invalidates all typed arrays over it, so
@@ -48,6 +43,7 @@ export class SqliteLibrary {
   /** Heap space for two output parameters of an SQLite function, such as `ppStmt` and `pzTail`. */
   readonly out: Pointer;
   readonly memory: WebAssembly.Memory;
+  readonly foreignRegexp: ForeignRegexp = new ForeignRegexp(this);
   /** The heap as bytes. */
   bytes = new Uint8Array(0);
   /** The heap as a Buffer, for its fast comparison and text conversion. */
@@ -183,7 +179,7 @@ export class SqliteLibrary {
     const text = this.allocateText(sql);
     const code = this.exports.sqlite3_prepare_v3(db, text, -1, 0, this.out, 0);
     this.exports.sqlite3_free(text);
-    return code;
+    return this.foreignRegexp.removesOurs(db, code) ? this.prepare(db, sql) : code;
   }
 
   /** Sets a switch of a connection (sqlite3_db_config); -1 = leave it. Returns the switch's value afterwards. */

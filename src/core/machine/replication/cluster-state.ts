@@ -15,6 +15,7 @@ import {
   type FramesCommand,
 } from '../../../common/wire/index.ts';
 import { copyOldPage, LOCK_BYTE_PAGE, sizeAfterUpdate } from '../../pages/index.ts';
+import { TextKeySearch } from '../compat/writer/text-key-search.ts';
 import type { DecisionOf } from '../messages.ts';
 import { HANDED_OVER, NOT_LEADER } from '../statement/failure.ts';
 import type { MachineDatabase } from '../writer/machine-database.ts';
@@ -24,6 +25,7 @@ import { UsageReporter } from './usage-reporter.ts';
 
 /** Carries out what consensus decides: leadership changes, commits, other leaders' commands, and snapshots. */
 export class ClusterState {
+  readonly textKeys: TextKeySearch;
   readonly #state: MachineParts;
   #restorer: SnapshotRestorer | undefined;
   readonly #usage = new UsageReporter();
@@ -41,6 +43,7 @@ export class ClusterState {
 
   constructor(state: MachineParts) {
     this.#state = state;
+    this.textKeys = new TextKeySearch(state);
   }
 
   lead(epoch: number): void {
@@ -307,6 +310,7 @@ export class ClusterState {
   /** Tells the node what changed since the last call: the list of databases, the applied index, memory pressure. */
   announce(): void {
     const { applied, arena, port } = this.#state;
+    if (this.#databaseChanges.size > 0 || this.#changed.length > 0) this.textKeys.schedule();
     if (this.#databaseChanges.size > 0) {
       port.post({ kind: 'databases', changes: this.#databaseChanges });
       this.#databaseChanges = new Map();

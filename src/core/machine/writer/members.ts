@@ -10,6 +10,7 @@ import {
   isVectorDefinition,
   newerSyntax,
   ROW_LOG,
+  textKeyFunction,
   vectorFunction,
 } from '../../../common/sql/index.ts';
 import {
@@ -19,6 +20,7 @@ import {
   NEW_TRIGGERS,
   OLD_NAMES,
   SORTED_FILL,
+  TEXT_KEYS,
   VECTOR_DEFINITIONS,
 } from '../../../common/wire/index.ts';
 import { isPlainVectorIndex } from '../compat/writer/plain-vector-index.ts';
@@ -99,6 +101,13 @@ export class Members {
     return this.all?.some((member) => mayLack(member, SORTED_FILL)) === false;
   }
 
+  /** Whether a member has been asked what it runs, and has not reported the text keys. */
+  get someLackTextKeys(): boolean {
+    return (
+      this.all?.some((member) => member.make !== 'unknown' && !has(member, TEXT_KEYS)) === true
+    );
+  }
+
   /**
    * Whether changes to a database of `pages` pages may become a delta, which all members must allow (M32). Replicas may
    * disagree about an empty database: a snapshot of C dqlite has a first page for one that was only opened.
@@ -137,16 +146,20 @@ export class Members {
    * when it leads.
    */
   definitionRefused(sql: string): string | undefined {
-    return this.#abilityRefused(sql) ?? this.#vectorIndexRefused(sql) ?? this.#syntaxRefused(sql);
+    return (
+      this.#abilityRefused(NEW_TRIGGERS, () => newTriggerFeature(sql)) ??
+      this.#abilityRefused(TEXT_KEYS, () => textKeyFunction(sql)?.concat('()')) ??
+      this.#vectorIndexRefused(sql) ??
+      this.#syntaxRefused(sql)
+    );
   }
 
-  #abilityRefused(sql: string): string | undefined {
-    const lacking = this.all?.filter((member) => mayLack(member, NEW_TRIGGERS)) ?? [];
-    if (lacking.length === 0) return undefined;
-    const vectors = vectorFunction(sql);
-    if (vectors === undefined && !sql.includes(ROW_LOG)) return undefined;
+  /** `usedFeature` names what the definition needs of the ability, if anything. */
+  #abilityRefused(ability: bigint, usedFeature: () => string | undefined): string | undefined {
+    const lacking = this.all?.filter((member) => mayLack(member, ability)) ?? [];
+    const what = lacking.length === 0 ? undefined : usedFeature();
+    if (what === undefined) return undefined;
     const all = lacking.map(({ address }) => address).join(', ');
-    const what = vectors === undefined ? 'change data capture' : `${vectors}()`;
     if (lacking.every(({ make }) => make === 'silent' || make === 'unknown')) {
       return `member ${all} does not answer and may run an older version of Quorate, which cannot write to a table that uses ${what}: start or remove that member first`;
     }
@@ -193,6 +206,13 @@ export class Members {
       return `until it is started or removed, member ${names.join(', ')} counts as C dqlite`;
     return `${names.join(', ')} ${names.length === 1 ? 'seems to be a C dqlite node' : 'seem to be C dqlite nodes'}`;
   }
+}
+
+/** Returns what a definition needs of the ability NEW_TRIGGERS. */
+function newTriggerFeature(sql: string): string | undefined {
+  const vectors = vectorFunction(sql);
+  if (vectors !== undefined) return `${vectors}()`;
+  return sql.includes(ROW_LOG) ? 'change data capture' : undefined;
 }
 
 function has({ abilities }: MemberSoftware, ability: bigint): boolean {

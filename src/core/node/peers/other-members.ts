@@ -4,6 +4,7 @@ import {
   type NodeId,
   objectOf,
   recordOf,
+  type TableName,
   type Timer,
 } from '../../../common/base/index.ts';
 import { ABILITIES, type WhoRequest, type WhoResponse } from '../../../common/wire/index.ts';
@@ -64,6 +65,8 @@ interface OtherMember {
  * occasionally, in case this node becomes leader while one of them is down.
  */
 export class OtherMembers {
+  /** Some of the tables that a member cannot use, because it lacks the text keys. The SQL thread reports them. */
+  textKeyTables: readonly TableName[] = [];
   readonly #node: AskingNode;
   readonly #underWay = new Set<string>();
   #members: readonly Member[] = [];

@@ -27,6 +27,7 @@ export function visibleStatus(status: NodeStatus, rights: Rights): NodeStatus {
     quarantined: status.quarantined,
     diskFull: status.diskFull,
     health: status.health,
+    textKeyTables: status.textKeyTables && own(status.textKeyTables, rights),
     blockers: status.blockers && own(status.blockers, rights),
     longQueues: status.longQueues && own(status.longQueues, rights),
     counters: status.counters,

@@ -23,7 +23,7 @@ import { changeLine, IT_COPES, type Objection } from './objection.ts';
 
 /** Functions, and keywords before a parenthesis, that never fail whatever their arguments are. */
 const NEVER_FAILING = new Set(
-  'and as between cast check coalesce collate glob hex iif ifnull in instr is json_valid length like lower ltrim max min not nullif or replace round rtrim substr trim typeof unicode upper where'.split(
+  'and as between cast check coalesce collate glob hex iif ifnull in instr is json_valid length like lower ltrim max min not nullif or quorate_casefold quorate_search_key replace round rtrim substr trim typeof unicode upper where'.split(
     ' ',
   ),
 );

@@ -1,0 +1,49 @@
+import { QuorateError } from '../../common/base/index.ts';
+import { isAt, nameAt, type Word, wordsOf } from '../../common/sql/index.ts';
+
+/** What the search for REGEXP asks of the connection that is going to run the statement. */
+export interface RegexpProbe {
+  /** Rejects with SQLite's error. Runs nothing. */
+  compile(sql: string): Promise<unknown>;
+  isTemporary(table: string): Promise<boolean>;
+}
+
+/**
+ * Whether the built-in REGEXP could answer for this statement. `regexp` can also be a name, so SQLite's parser decides what each
+ * occurrence is. Rejects if the statement itself is wrong.
+ */
+export async function callsRegexp(sql: string, probe: RegexpProbe): Promise<boolean> {
+  const words = wordsOf(sql);
+  if (!words.some(({ text }) => text === 'regexp') || (await isStored(words, probe))) return false;
+  for (const [at, word] of words.entries()) {
+    if (word.text !== 'regexp') continue;
+    const parsesAs = (other: string): Promise<boolean> =>
+      parses(`${sql.slice(0, word.start)} ${other} ${sql.slice(word.end)}`, probe);
+    // Another name can take the place of a name, but not of the operator. A sum can take that of a call, but not of a table.
+    const isOperator = word.kind === 'word' && !(await parsesAs('other'));
+    if (!isOperator && !(isAt(words, at + 1, '(') && (await parsesAs('1 + other')))) continue;
+    await probe.compile(sql);
+    return true;
+  }
+  return false;
+}
+
+/** Whether a statement stores a view or trigger. SQLite keeps REGEXP out of those, and only their use fails. */
+async function isStored(words: readonly Word[], probe: RegexpProbe): Promise<boolean> {
+  if (isAt(words, 0, 'create', 'view')) return nameAt(words, 2).schema !== 'temp';
+  if (!isAt(words, 0, 'create', 'trigger')) return false;
+  const trigger = nameAt(words, 2);
+  const table = nameAt(words, words.findIndex((_, at) => isAt(words, at, 'on')) + 1);
+  // A trigger on a temporary table is temporary, without saying so.
+  return trigger.schema !== 'temp' && !(await probe.isTemporary(table.written));
+}
+
+async function parses(sql: string, probe: RegexpProbe): Promise<boolean> {
+  try {
+    await probe.compile(sql);
+    return true;
+  } catch (error) {
+    if (!(error instanceof QuorateError) || error.code !== 'SQLITE_ERROR') throw error;
+    return !error.message.endsWith('syntax error');
+  }
+}
