@@ -70,6 +70,23 @@ describe('what SQLite can do, replicated byte for byte', () => {
     expectSound(k);
   });
 
+  test('views and triggers can search, although the schema is not trusted', () => {
+    const k = new EnginePair();
+    k.write(`create virtual table f using fts5(body); insert into f values ('red fox'), ('blue jay');
+      create view foxes as select snippet(f, 0, '[', ']', '', 2) || highlight(f, 0, '<', '>') || (bm25(f) < 0)
+        || ifnull(fts5_get_locale(f, 0), '') from f where f match 'fox' order by rank;
+      create table word(text, hits); create trigger counted after insert on word
+        begin update word set hits = (select count(*) from f where f match new.text); end;
+      insert into word (text) values ('jay')`);
+    const reader = k.open();
+    expect(one(reader, 'select * from foxes')).toBe('red [fox]red <fox>1');
+    expect(one(reader, 'select hits from word')).toBe(1);
+    expect(one(reader, 'pragma trusted_schema')).toBe(0);
+    expect(() => one(reader, "select text match 'jay' from word")).toThrow(
+      'unable to use function MATCH in the requested context',
+    );
+  });
+
   test('R*Tree, JSON, STRICT, generated columns, WITHOUT ROWID, AUTOINCREMENT, triggers, views, foreign keys', () => {
     const k = new EnginePair();
     const db = k.writer;

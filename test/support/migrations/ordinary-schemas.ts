@@ -90,6 +90,8 @@ const LITERALS: Readonly<Record<SubjectType, readonly string[]>> = {
   integer: ['1', '20', '300', '4000', '0', '7', '55', '1999', '-1'],
   real: ['1.5', '19.99', '300.0', '0.25', '0.0', '7.1', '55.55', '1999.0', '-1.5'],
 };
+const FOUND = `create view found as select rowid as id, highlight(search, 0, '[', ']') as marked
+  from search where search match 'ada OR cy OR fox'`;
 const FIRST_ROWS = 4;
 const IDS = 9;
 
@@ -264,6 +266,7 @@ function searchesOf(subject: Subject): string[] {
     [
       'fts5',
       'create virtual table search using fts5 (words)',
+      FOUND,
       ...maintained(
         `insert or replace into search (rowid, words) values (new.id, new.${column})`,
         'delete from search where rowid = old.id',
@@ -272,6 +275,7 @@ function searchesOf(subject: Subject): string[] {
     [
       'fts5 external content',
       `create virtual table search using fts5 (${column}, content=${table}, content_rowid=id)`,
+      FOUND,
       ...maintained(
         `insert into search (rowid, ${column}) values (new.id, new.${column})`,
         `insert into search (search, rowid, ${column}) values ('delete', old.id, old.${column})`,
@@ -350,6 +354,10 @@ function drawStatement(dice: Dice, subject: Subject): SpelledSql {
 }
 
 function dumpOf(subject: Subject): SpelledSql[] {
+  const searched = [
+    () => 'select rowid, * from search order by rowid',
+    () => 'select * from found order by id',
+  ];
   return [
     (s) => `select id, org, ${s.column}, note, edits from ${s.table} order by id`,
     ...withTwin<SpelledSql>(subject.original.table, (twin) => [
@@ -365,8 +373,8 @@ function dumpOf(subject: Subject): SpelledSql[] {
       // The order in which one statement visits its rows depends on the query plan, so the audit is sorted.
       ['audit trigger', () => 'select * from audit order by 1, 2, 3, 4'],
       ['view', () => 'select * from listing order by id'],
-      ['fts5', () => 'select rowid, * from search order by rowid'],
-      ['fts5 external content', () => 'select rowid, * from search order by rowid'],
+      ['fts5', ...searched],
+      ['fts5 external content', ...searched],
     ]),
   ];
 }

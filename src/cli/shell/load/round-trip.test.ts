@@ -35,7 +35,8 @@ test.skipIf(!hasSqlite3).each(SEEDS)(
   async (seed) => {
     const { sql, dump, original } = ordinarySchema(seed);
     const made = `${sql};\n${LEGACY}\n`;
-    const look = `\n.mode quote\n${dump.map((query) => `${query(original)};\n`).join('')}${LOOK}`;
+    // Newer versions of sqlite3 distrust the schema, and then refuse a view that searches.
+    const look = `PRAGMA trusted_schema=ON;\n.mode quote\n${dump.map((query) => `${query(original)};\n`).join('')}${LOOK}`;
     const theirs = sqlite3(`${made}.dump`);
     const loaded = await world.run(`seed-${seed}`, seed % 2 === 0 ? theirs : asFromD1(theirs));
     expect(loaded.error).toBe('');
