@@ -127,3 +127,66 @@ test('a function may pass the command as a parameter', async () => {
   expect(await ending('rebuild', 2)).toBe('applied');
   expect(await list(FOUND)).toBe('banana,banana draft');
 });
+
+test('an index with a computed column is refused with a remedy that SQLite can run', async () => {
+  const { deploy, list } = await notes(', tag, content = note');
+  const refusal = await deploy([sqlMigration('1', copied())]);
+  expect(refusal).toContain(`add ${DELETE_ALL}; and then`);
+  expect(refusal).not.toContain(REBUILD);
+  const refill = `${DELETE_ALL}; insert into search (rowid, body) select rowid, body from note`;
+  expect(await deploy([sqlMigration('1', copied() + refill)])).toBe('applied');
+  expect(await list(FOUND)).toBe('banana,banana draft');
+});
+
+test('a rebuild that renames all columns is refused only if it renumbers the rows', async () => {
+  const { deploy } = await notes();
+  const renamed = (copy: string) =>
+    sqlMigration('1', copied(copy, '(key text primary key, words)'));
+  expect(await deploy([renamed('select id, body')])).toContain(DELETE_ALL);
+  expect(await deploy([renamed('(rowid, key, words) select rowid, id, body')])).toBe('applied');
+});
+
+const recreated = (options = ''): string =>
+  `drop table search; create virtual table search using fts5(body, content = note, tokenize = porter${options});`;
+
+test.each([
+  ['is created again', ', content = note', recreated()],
+  ['keeps no sizes', ', content = note, columnsize = 0', recreated(', columnsize = 0')],
+  ['had content of its own', '', recreated()],
+  [
+    'is swapped',
+    ', content = note',
+    'drop trigger added; create virtual table next using fts5(body, content = note); drop table search; alter table next rename to search;',
+  ],
+])('an index that %s is refused until it is filled', async (_, options, sql) => {
+  const { deploy, list } = await notes(options);
+  const refusal = await deploy([sqlMigration('1', sql)]);
+  expect(refusal).toMatch(/^ROWCOUNT_TRIPWIRE: .*leaves it empty/);
+  expect(refusal).toContain(REBUILD);
+  expect(await list(FOUND)).toBe('banana,banana draft');
+  expect(await deploy([sqlMigration('1', sql + REBUILD)])).toBe('applied');
+  expect(await list(FOUND)).toBe('banana,banana draft');
+});
+
+test('a function cannot leave an index empty either', async () => {
+  const { deploy } = await notes();
+  const run = codeMigration('1', { revision: 1, run: (tx) => tx.executeMultiple(recreated()) });
+  expect(await deploy([run])).toContain('leaves it empty');
+});
+
+test('an index may be created again with fewer rows, without any if it had none, or for a later migration to fill', async () => {
+  const fewer = `${recreated()} insert into search (rowid, body) select rowid, body from note where id = 'b'`;
+  expect(await (await notes()).deploy([sqlMigration('1', fewer)])).toBe('applied');
+  const drafts = await notes(undefined, 'false');
+  expect(await drafts.deploy([sqlMigration('1', recreated())])).toBe('applied');
+  const cleared = sqlMigration('1', `delete from note; ${recreated()}`, {
+    mayLoseRows: ['note', 'search'],
+  });
+  expect(await (await notes()).deploy([cleared])).toBe('applied');
+  const { deploy, list } = await notes();
+  const first = sqlMigration('1', recreated(), { mayLoseRows: ['search'] });
+  expect(await deploy([first, sqlMigration('2', REBUILD)])).toBe('applied');
+  expect(await list(FOUND)).toBe('banana,banana draft');
+  const lenient = await folder({ '1_stem.sql': recreated() }, { lenientUntil: '1_stem' });
+  expect(await (await notes()).deploy(lenient)).toBe('applied');
+});

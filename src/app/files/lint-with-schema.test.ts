@@ -267,3 +267,43 @@ describe('the effect of earlier migrations', () => {
     ).toEqual([]);
   });
 });
+
+describe('V1: a full-text index that is not filled', () => {
+  const NOTE = 'create table note(id integer primary key, body);';
+  const EXTERNAL = "create virtual table search using fts5(body, content='note');";
+  const OWN = 'create virtual table search using fts5(body);';
+  const TRIGGER =
+    'create trigger added after insert on note begin insert into search(rowid, body) values (new.id, new.body); end;';
+  const REBUILD = "insert into search(search) values ('rebuild');";
+
+  it.each([
+    ['on an old table', [NOTE, EXTERNAL + TRIGGER], ['V1 search 1']],
+    ['with triggers on an old table', [NOTE, OWN + TRIGGER], ['V1 search 1']],
+    ['filled at once', [NOTE, EXTERNAL + REBUILD], []],
+    ['filled later', [NOTE, EXTERNAL, REBUILD], []],
+    ['on a new table', [NOTE + EXTERNAL + TRIGGER], []],
+    ['on no table', [NOTE, OWN], []],
+    ['already there', [NOTE + EXTERNAL, EXTERNAL.replace('search', 'if not exists search')], []],
+  ])('%s', (_, texts, expected) => expect(history(...texts)).toEqual(expected));
+});
+
+it.each([
+  ['a collate nocase, b', 'a, b', ['COLLATE NOCASE of a']],
+  ['a collate nocase unique, b', 'a unique, b', ['COLLATE NOCASE of a']],
+  ['a, b, unique (a collate nocase)', 'a unique, b', ['COLLATE NOCASE of a']],
+  ['a collate nocase, b', 'a collate rtrim, b', []],
+  ['a check (a > 0) check (a < 9), b', 'a check ("A" > 0), b', ['CHECK (a < 9)']],
+  ['a check (a > 0), b', 'a check (a >= 0), b', []],
+  ['a check (t.a > 0), b', 'a check (n.a > 0), b', []],
+  ['a, b collate nocase check (b > a)', 'a', []],
+])('D4: a rebuild of (%s) as (%s)', (old, fresh, lost) => {
+  const copied = fresh.includes('b') ? 'a, b' : 'a';
+  const rebuild = `create table n(${fresh}); insert into n select ${copied} from t; drop table t; alter table n rename to t`;
+  const entries = [`create table t(${old})`, rebuild].map((sql, i) =>
+    sqlMigration(`${i + 1}_x`, sql, { kind: 'breaking' }),
+  );
+  const found = check(defineMigrations({ entries })).filter(({ code }) => code !== 'D2');
+  expect(found.map(({ text }) => text)).toEqual(
+    lost.map((rule) => `table t is rebuilt without ${rule}`),
+  );
+});

@@ -30,6 +30,8 @@ export interface TableFacts {
   readonly lost: readonly string[];
   /** The columns whose values are lost while others of their rows are kept, as they are written. Older versions of Quorate do not say. */
   readonly lostColumns?: readonly string[] | undefined;
+  /** The collations, CHECKs and conditions of unique indexes that are gone, in words. Older versions of Quorate do not say. */
+  readonly lostRules?: readonly string[] | undefined;
 }
 
 /** The tables and views that a migration touches, in lower case. '*' stands for all. */

@@ -1,5 +1,5 @@
 import { foldCase, sameName } from './names.ts';
-import { isAt, nameAt, partsIn, wordsOf } from './words.ts';
+import { isAt, nameAt, partsIn, type Word, wordsOf } from './words.ts';
 
 /** A row of sqlite_schema. */
 interface Definition {
@@ -21,12 +21,19 @@ export function fts5Option(
   create: string,
   name: 'content' | 'content_rowid' | 'columnsize',
 ): string | undefined {
+  const option = fts5Arguments(create)?.find((part) => isAt(part, 0, name, '='));
+  return option && (option[2]?.written ?? '');
+}
+
+export function isFts5(create: string): boolean {
+  return fts5Arguments(create) !== undefined;
+}
+
+function fts5Arguments(create: string): readonly (readonly Word[])[] | undefined {
   const words = wordsOf(create);
   if (!isAt(words, 0, 'create', 'virtual', 'table')) return undefined;
   const module = nameAt(words, nameAt(words, 3).end + 1);
-  if (module.name !== 'fts5') return undefined;
-  const option = partsIn(words, module.end).find((part) => isAt(part, 0, name, '='));
-  return option && (option[2]?.written ?? '');
+  return module.name === 'fts5' ? partsIn(words, module.end) : undefined;
 }
 
 /**
@@ -49,7 +56,7 @@ export function outdatedFullTextIndexes(
  * Returns the table of this name, or all tables that a view mentions. SQLite's authorizer would miss a table that is only
  * joined with USING, and could not compile a view that has lost a column.
  */
-function tablesBehind(content: string, schema: readonly Definition[]): string[] {
+export function tablesBehind(content: string, schema: readonly Definition[]): string[] {
   const names = new Set([foldCase(content)]);
   const views = schema.filter(({ type }) => type === 'view');
   // The iteration also visits the names that it adds.

@@ -19,8 +19,10 @@ export function lintTried(
   const findings: LintFinding[] = [];
   const withoutStatedKind: Step[] = [];
   let highest: { readonly name: string; readonly number: readonly bigint[] } | undefined;
-  for (const { name } of migrations.program.manifest.entries) {
-    const step = migrations.step(name);
+  const { entries } = migrations.program.manifest;
+  const steps = entries.map(({ name }) => migrations.step(name));
+  for (const [at, { name }] of entries.entries()) {
+    const step = steps[at];
     const told = only?.has(name) !== false;
     const number = isOrdered(step) ? undefined : numberOf(name);
     if (number !== undefined) {
@@ -35,7 +37,8 @@ export function lintTried(
       findings.push(finding(code, 'warn', name, text, fix));
     if (step.kind === undefined) withoutStatedKind.push(step);
     if (step.step === 'sql' && isBlankText(step.sql)) findings.push(empty(name));
-    findings.push(...new Review(step, tables.get(name)).findings());
+    const later = steps.slice(at + 1).filter((each) => each !== undefined);
+    findings.push(...new Review(step, tables.get(name), later).findings());
   }
   return [...findings, ...withoutKind(withoutStatedKind), ...firstTextKey(migrations, only)];
 }

@@ -53,6 +53,8 @@ export interface UniqueKey {
   readonly parts: readonly string[];
   /** The columns that exempt a row from the key if one of them is NULL. */
   readonly plainColumns: readonly string[];
+  /** The collation of each of the `plainColumns`, in upper case. */
+  readonly collations: ReadonlyMap<string, string>;
   /** False if the index has an expression or a condition. */
   readonly isPlain: boolean;
   /** The SQL of each indexed value with its collation, and of the condition under which a row is indexed. */
@@ -242,7 +244,17 @@ function readKey(
     return `(${value}) collate ${quoteIdentifier(collation)}`;
   });
   const where = find(words, ['where']);
-  const key = { plainColumns, terms, condition: where < 0 ? '1' : sqlOf(words.slice(where + 1)) };
+  const collations = new Map(
+    rows.flatMap(([name, collation]) =>
+      name === '' ? [] : [[foldCase(name), collation] as const],
+    ),
+  );
+  const key = {
+    plainColumns,
+    collations,
+    terms,
+    condition: where < 0 ? '1' : sqlOf(words.slice(where + 1)),
+  };
   if (plainColumns.length === rows.length && where < 0) {
     const parts = rows.map(([name, collation]) => `${foldCase(name)} ${collation}`);
     return { ...key, columns: plainColumns, parts, isPlain: true };

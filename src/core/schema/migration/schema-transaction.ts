@@ -18,6 +18,7 @@ import type { Connection, InternalSql } from '../../engine/index.ts';
 import { type BatchReport, type RangeChange, runBackfill, runStep } from './backfill.ts';
 import { type Catalog, type ForeignKey, readCatalog } from './catalog.ts';
 import { EmptiedColumns } from './checks/emptied-columns.ts';
+import { EmptiedIndexes } from './checks/emptied-indexes.ts';
 import {
   additionsAtRisk,
   appliedFirst,
@@ -179,6 +180,7 @@ export class SchemaTransaction {
   readonly #checkSafety: ReturnType<typeof watchSafety>;
   readonly #emptiedColumns: EmptiedColumns;
   readonly #movedRowids: MovedRowids | undefined;
+  readonly #emptiedIndexes: EmptiedIndexes | undefined;
   readonly #keepCounters: ReturnType<typeof keepCounters>;
 
   /** Runs the migration's first checks (throws PRECHECK_FAILED). No `script` = it is code, and may touch any table. */
@@ -214,6 +216,8 @@ export class SchemaTransaction {
     // An online migration keeps the rowids.
     if (!context.prepared && !request.lenient)
       this.#movedRowids = new MovedRowids(store.sql, before);
+    if (!request.lenient)
+      this.#emptiedIndexes = new EmptiedIndexes(store.sql, before, request.mayLoseRows);
     this.#keepCounters = keepCounters(store.sql, before);
     this.#compatibility = new Compatibility(context, script, before, this.#tracker);
     const followsColumns =
@@ -228,6 +232,7 @@ export class SchemaTransaction {
     if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
     this.#movedRowids?.prepareFor(statement);
+    this.#emptiedIndexes?.prepareFor(statement);
     const { aroundStatement = DIRECTLY } = this.context;
     const tracked = (): void =>
       this.#tracker.follow(statement, () => aroundStatement(statement, execute));
@@ -244,6 +249,7 @@ export class SchemaTransaction {
   prepareFor(statement: string): void {
     this.#tracker.prepareFor(statement);
     this.#movedRowids?.prepareFor(statement);
+    this.#emptiedIndexes?.prepareFor(statement);
     this.#keys.prepareFor(statement);
     this.#emptiedColumns.prepareFor(statement);
   }
@@ -293,6 +299,7 @@ export class SchemaTransaction {
     this.context.onEffects?.(this.#tracker, cautions);
     compatibility.attempt(() => this.#checkSafety(after, tableNames));
     this.#movedRowids?.check();
+    this.#emptiedIndexes?.check(after);
     if (entry.kind === 'expand') this.#keepCounters(after, tableNames);
     if (isDefining) keepChangesExact(store, entry.name, this.#before);
     runChecks(store.sql, request.after, 'after');

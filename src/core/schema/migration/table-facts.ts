@@ -2,6 +2,7 @@ import type { TableFacts } from '../../../common/migration-rules/index.ts';
 import { namesIn } from '../../../common/sql/index.ts';
 import { type Catalog, indexedWords, type SchemaObject } from './catalog.ts';
 import type { LostColumns } from './checks/lost-columns.ts';
+import { lostRules } from './lost-rules.ts';
 
 const ACTING = ['CASCADE', 'SET NULL', 'SET DEFAULT'];
 
@@ -34,6 +35,7 @@ export function tableFacts(
         ),
         // If nothing is copied, it is the rows that are lost.
         lostColumns: notCopied.length < stored.length ? notCopied : [],
+        lostRules: lostRules(name, before, after),
       };
     });
 }

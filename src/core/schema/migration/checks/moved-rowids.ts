@@ -17,16 +17,21 @@ import { type Catalog, columnsOf, readCatalog } from '../catalog.ts';
 import { executePrivileged } from '../foreign-keys/actions.ts';
 import { accessRequests } from '../judgement/compile.ts';
 import { LENIENT_REMEDY } from '../query.ts';
-import { type RowidIndex, rowidIndexesOf } from './rowid-indexes.ts';
+import { canRebuild, type RowidIndex, rowidIndexesOf } from './rowid-indexes.ts';
 
 /** Only this much of an indexed value is saved, with its length, because it may be a whole document. */
 const SAVED_CHARACTERS = 64;
+/** The identity for a table that has lost the columns of all others. Any row under a new number may then be a missing one. */
+const ANY_ROW = "''";
 const HAS_VIRTUAL_TABLE = "select 1 from main.sqlite_schema where type = 'table' and rootpage = 0";
 
 interface Snapshot extends RowidIndex {
   /** A temporary table with each row's number, and its value of each of the `identities`. */
   readonly saved: string;
-  /** Expressions by which a row is recognized: its primary key, and its indexed values. A rebuild may change either. */
+  /**
+   * Expressions by which a row is recognized: its primary key, and its indexed values. A rebuild may change either. The last
+   * one is `ANY_ROW`.
+   */
   readonly identities: readonly string[];
   /** A query for the numbers that the index has. */
   readonly indexed: string;
@@ -74,14 +79,11 @@ export class MovedRowids {
 
   /** Call this after the last statement. Throws MIGRATION_FAILED. */
   check(): void {
-    const outdated = [...this.#snapshots.values()].filter(
-      (each) => this.#hasMoved(each) && !this.#matchesContent(each),
-    );
-    if (outdated.length === 0) return;
-    throw new QuorateError(
-      'MIGRATION_FAILED',
-      [...outdated.map(refusalOf), LENIENT_REMEDY].join('. '),
-    );
+    const refusals = [...this.#snapshots.values()]
+      .filter((each) => this.#hasMoved(each) && !this.#matchesContent(each))
+      .map((each) => refusalOf(each, this.#sql));
+    if (refusals.length === 0) return;
+    throw new QuorateError('MIGRATION_FAILED', [...refusals, LENIENT_REMEDY].join('. '));
   }
 
   #save(found: RowidIndex, now: Catalog): void {
@@ -110,7 +112,7 @@ export class MovedRowids {
   #hasMoved({ source, key, saved, identities, indexed }: Snapshot): boolean {
     const live = `main.${quoteIdentifier(source)} as live`;
     const id = `live.${quoteIdentifier(key)}`;
-    return identities.some((identity, i) => {
+    const answers = identities.map((identity, i) => {
       const stays = `${id} = saved.id and ${identity} = saved.identity${i}`;
       const arrived = `select ${identity} from ${live} where not exists (select 1 from ${saved} as saved where ${stays})`;
       const moved = `select 1 from ${saved} as saved where case
@@ -118,8 +120,10 @@ export class MovedRowids {
         when saved.id in (${indexed}) then saved.identity${i} in (${arrived})
         else saved.identity${i} in (${arrived} and ${id} in (${indexed})) end limit 1`;
       // The query fails if the table, or a column of this identity, is gone.
-      return orSqlError(() => this.#sql.has(moved)) === true;
+      return orSqlError(() => this.#sql.has(moved));
     });
+    const known = answers.slice(0, -1).filter((each) => typeof each === 'boolean');
+    return known.length > 0 ? known.includes(true) : answers.at(-1) === true;
   }
 
   /** A function may have passed the command 'rebuild' as a parameter. */
@@ -127,11 +131,11 @@ export class MovedRowids {
     if (!isExternal) return false;
     const name = quoteIdentifier(index.written);
     try {
-      // An index that has lost a column of its content must be created again anyway, which the next migration may do.
-      orSqlError(() =>
+      // SQLite cannot run this check if the content lacks a column of the index, as when a trigger computes it.
+      const outcome = orSqlError(() =>
         this.#sql.rows(`insert into main.${name} (${name}, rank) values ('integrity-check', 1)`),
       );
-      return true;
+      return !(outcome instanceof QuorateError);
     } catch (error) {
       if (failureOf(error).rawCode === SQLITE.CORRUPT_VTAB) return false;
       throw error;
@@ -140,7 +144,7 @@ export class MovedRowids {
 }
 
 /** Returns the table or view that a statement drops, renames or empties. */
-function vacatedTable(statement: string): string | undefined {
+export function vacatedTable(statement: string): string | undefined {
   if (!['DROP', 'ALTER', 'DELETE'].includes(firstKeyword(statement))) return undefined;
   const words = wordsOf(statement);
   if (isAt(words, 0, 'drop', 'view')) return nameAt(words, 2).name;
@@ -172,10 +176,11 @@ function identitiesOf(sql: InternalSql, { index, source }: RowidIndex, now: Cata
     const value = `live.${quoteIdentifier(column)}`;
     return `quote(length(${value}) || ' ' || substr(${value}, 1, ${SAVED_CHARACTERS}))`;
   });
-  return [key, values].flatMap((parts) => (parts.length === 0 ? [] : parts.join(' || ')));
+  const known = [key, values].flatMap((parts) => (parts.length === 0 ? [] : parts.join(' || ')));
+  return [...known, ANY_ROW];
 }
 
-function refusalOf({ index, source, isExternal, mayBePartial }: Snapshot): string {
+function refusalOf({ index, source, mayBePartial }: Snapshot, sql: InternalSql): string {
   const name = plainIdentifier(index.written);
   const command = (word: string): string => `INSERT INTO ${name}(${name}) VALUES('${word}')`;
   const cause = `the migration gives rows of ${source} other rowids, so the index ${index.written} would find the wrong rows`;
@@ -184,7 +189,7 @@ function refusalOf({ index, source, isExternal, mayBePartial }: Snapshot): strin
       ? `DELETE FROM ${name}`
       : command('delete-all');
   const refill = `${clear}; and then an INSERT … SELECT of the rows that belong in the index`;
-  if (!isExternal) return `${cause}. At its end, add ${refill}`;
+  if (!canRebuild(sql, index)) return `${cause}. At its end, add ${refill}`;
   const rebuild = `${cause}. At its end, add ${command('rebuild')}`;
   return mayBePartial
     ? `${rebuild}; that makes all rows searchable, also any that the index leaves out now. To keep those out, instead add ${refill}`

@@ -8,7 +8,9 @@ import {
   ROWID_NAMES,
   wordsOf,
 } from '../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
 import type { Catalog, SchemaObject } from '../catalog.ts';
+import { readableColumns } from '../renames/schema-names.ts';
 
 /** A virtual table that refers to the rows of a table or view by number. */
 export interface RowidIndex {
@@ -16,7 +18,7 @@ export interface RowidIndex {
   /** The table or view, and its column that has these numbers. */
   readonly source: string;
   readonly key: string;
-  /** Whether it is an FTS5 table with external content, which SQLite can check and rebuild. Otherwise a trigger fills it. */
+  /** Whether it is an FTS5 table with external content. Otherwise a trigger fills it. */
   readonly isExternal: boolean;
 }
 
@@ -39,6 +41,12 @@ export function rowidIndexesOf(table: string, now: Catalog, before: Catalog): Ro
     const key = fts5Option(index.definition, 'content_rowid') ?? 'rowid';
     return [{ index, source, key, isExternal: true }];
   });
+}
+
+/** Whether the command 'rebuild' can fill an index: it has external content, and that has all its columns. */
+export function canRebuild(sql: InternalSql, { written, definition }: SchemaObject): boolean {
+  const isExternal = Boolean(fts5Option(definition, 'content'));
+  return isExternal && readableColumns(sql, written, 'table') !== undefined;
 }
 
 /** Returns the tables into which a trigger inserts `new.rowid`. The authorizer does not say where a value goes. */

@@ -46,7 +46,7 @@ function newChecks({ object, was, now }: ChangedTable, change: SchemaChange): Ch
 }
 
 /** Returns the expressions of a table's CHECK constraints. No pragma lists them. */
-function checksOf(definition: string): (readonly Word[])[] {
+export function checksOf(definition: string): (readonly Word[])[] {
   const words = wordsOf(definition);
   return words.flatMap((_, at) => (isAt(words, at, 'check', '(') ? partsIn(words, at + 1) : []));
 }
