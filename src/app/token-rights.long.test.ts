@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { type ConnectionOptions, connect as connectTls, createSecureContext } from 'node:tls';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { encodeRequest, type SentRequest } from '../../test/support/batches.ts';
+import { shellsOf } from '../../test/support/cli/shell-world.ts';
 import { everyRequest, run, schemaRequest } from '../../test/support/every-request.ts';
 import { freePort } from '../../test/support/processes/processes.ts';
 import { RawClient, type RawMessage } from '../../test/support/raw-client.ts';
@@ -288,6 +289,24 @@ test('a read-only token reads, but no statement of it changes anything or takes 
   expect(await onStream('begin immediate')).toBe('SQLITE_READONLY');
   expect((await ask(client, run('shop', 'select a from item'))).value).toBe(1);
   expect(await clusterState()).toEqual(before);
+});
+
+test('a token cannot write to shadow tables, so its shell fills the index of a dump from the table', async () => {
+  const token = await addToken({ databases: 'dump-*' });
+  const shell = shellsOf((database) =>
+    connect({ servers: [leader().address], database, token, tls: { ca: tls.cert } }),
+  );
+  const source = (columns: string): string => `CREATE TABLE post(id INTEGER PRIMARY KEY, body);
+    CREATE VIRTUAL TABLE search USING fts5(${columns}, content = post);
+    INSERT INTO post VALUES(1, 'price list'), (2, 'price draft');
+    INSERT INTO search(rowid, body) VALUES(1, 'price list');\n.dump`;
+  const plain = await shell('dump-plain', source('body'));
+  const copy = await shell('dump-copy', `${plain.text}SELECT rowid FROM search('price');`);
+  expect(copy).toEqual({ text: '1\n', error: '' });
+  const computed = await shell('dump-computed', source('body, tag'));
+  expect((await shell('dump-refused', computed.text)).error).toMatch(
+    /^NOT_SUPPORTED: .*a token does not allow this request/,
+  );
 });
 
 test("a request on a stream cannot name another database, nor can a pattern reach Quorate's own", async () => {

@@ -3,6 +3,7 @@ import type { StatementResult } from '../../common/wire/index.ts';
 import { invalidArgument } from '../call-errors.ts';
 import type { DatabaseRequest } from '../links/link.ts';
 import { NO_OPTIONS } from '../options.ts';
+import { withoutParameters } from '../rows/values.ts';
 import { ExecutorBase } from '../statements/executor.ts';
 import { TransactionHandle } from '../transactions/transaction-handle.ts';
 import type {
@@ -42,6 +43,26 @@ export async function runRaw(
     executor.runReported(executor.runOf(request, options), call),
   );
   return end.results;
+}
+
+/**
+ * Runs a script that may write to the shadow tables of virtual tables, in the connection's open transaction. Throws
+ * FORBIDDEN for a token, SQLITE_ERROR if the leader's release treats it as any other script, and NOT_SUPPORTED for C dqlite.
+ */
+export async function writeShadowTables(
+  connection: DatabaseConnection,
+  sql: string,
+): Promise<void> {
+  const handle = requireInstance(connection, TransactionalHandle);
+  const run = handle.runOf({ kind: 'script', statements: [withoutParameters(sql)] }, NO_OPTIONS);
+  await handle.within(NO_OPTIONS, (call) =>
+    handle.context.dispatcher.run(run, call, (endpoint) => {
+      // C dqlite might run the script, and then go on with the structure of an index that it has cached.
+      if (endpoint.protocol === 'plain')
+        throw new QuorateError('NOT_SUPPORTED', 'C dqlite cannot restore shadow tables');
+      return endpoint.run({ ...run, restores: true }, call);
+    }),
+  );
 }
 
 /** Returns the database handle behind a session or connection, for example to take a lock (`Database.lock`). */

@@ -27,25 +27,30 @@ export async function startShellWorld(): Promise<ShellWorld> {
   const connectTo = (database: string) => connect({ servers: [node.listening], database });
   return {
     connect: connectTo,
-    run: async (name, text, mode = 'list') => {
-      const printed: string[] = [];
-      const database = connectTo(name);
-      const output = new Output({ mode }, (piece) => void printed.push(piece));
-      const session = new ShellSession(database, output, undefined);
-      let error = '';
-      try {
-        const bytes = [typeof text === 'string' ? new TextEncoder().encode(text) : text];
-        await new Script(undefined, session, runCommand).read(chunksOf(bytes));
-        if (session.inTransaction) error = 'in a transaction';
-      } catch (failure) {
-        error = describeError(failure);
-      } finally {
-        await session.close();
-        await database.close();
-      }
-      return { text: printed.join(''), error };
-    },
+    run: shellsOf(connectTo),
     close: () => node.close(),
+  };
+}
+
+/** Returns a function that runs shells on the databases that `connectTo` opens. */
+export function shellsOf(connectTo: ShellWorld['connect']): ShellWorld['run'] {
+  return async (name, text, mode = 'list') => {
+    const printed: string[] = [];
+    const database = connectTo(name);
+    const output = new Output({ mode }, (piece) => void printed.push(piece));
+    const session = new ShellSession(database, output, undefined);
+    let error = '';
+    try {
+      const bytes = [typeof text === 'string' ? new TextEncoder().encode(text) : text];
+      await new Script(undefined, session, runCommand).read(chunksOf(bytes));
+      if (session.inTransaction) error = 'in a transaction';
+    } catch (failure) {
+      error = describeError(failure);
+    } finally {
+      await session.close();
+      await database.close();
+    }
+    return { text: printed.join(''), error };
   };
 }
 

@@ -13,8 +13,9 @@ import {
 } from '../../../common/sql/index.ts';
 import { UsageError } from '../../../settings/index.ts';
 import { literalRows } from '../load/exact-values.ts';
-import { countRows, fts5Command, indexedRows } from '../load/external-index.ts';
-import { columnNames } from '../load/virtual-tables.ts';
+import { computedColumns, fts5Command, indexedRows } from '../load/external-index.ts';
+import { hasHiddenRowids } from '../load/rowids.ts';
+import { columnNames, countRows } from '../load/tables.ts';
 import type { ShellSession } from '../shell-session.ts';
 import { withSemicolon } from './schema.ts';
 import type { ShellCommands } from './shell-command.ts';
@@ -25,9 +26,14 @@ const OPTIONS = ['--data-only', '--nosys', '--preserve-rowids', '--newlines'];
 const FLUSH_LENGTH = 64 * 1024;
 /** Matches Quorate's internal tables, such as the migration history, which users cannot write and dumps omit. */
 const INTERNAL_NAME = /^__quorate_/i;
-/** Finds a table's INTEGER PRIMARY KEY. Any other primary key has an index. */
-const INTEGER_KEY = `SELECT 1 FROM pragma_table_info(?1)
-  WHERE pk AND NOT EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk')`;
+const HAS_VIRTUAL_TABLE = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
+
+/**
+ * The tables whose rowids a dump writes, since a virtual table may refer to any table's rows by them. With 'all', the loader
+ * can take an index as it is. Other dumps may add rows to existing tables, where rowids would collide, so they write only
+ * those that would change in an empty table.
+ */
+type NumberedTables = 'all' | 'with gaps' | 'none';
 
 interface SchemaObject {
   readonly type: string;
@@ -60,13 +66,12 @@ class Dump {
     const hasSchema = !this.#options.has('--data-only');
     this.#line('PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;');
     const tables = objects.filter(({ type }) => type === 'table');
-    // A virtual table may refer to any table's rows by rowid.
-    const keepsRowids = hasSchema && tables.some(isVirtual);
+    const numbered = await this.#numberedTables(tables.filter(isVirtual), hasSchema);
     for (const object of tables) {
       if (INTERNAL_NAME.test(object.name))
         this.#line(`-- left out: the internal table ${object.name}; quorate backup includes it`);
       else if (/^sqlite_/i.test(object.name)) await this.#statistics(object.name);
-      else if (!isVirtual(object)) await this.#table(object, hasSchema, keepsRowids);
+      else if (!isVirtual(object)) await this.#table(object, hasSchema, numbered);
       else if (hasSchema) this.#schemaRow(object);
       else await this.#virtualRows(object);
     }
@@ -81,23 +86,35 @@ class Dump {
     this.#flush();
   }
 
+  async #numberedTables(
+    virtual: readonly SchemaObject[],
+    hasSchema: boolean,
+  ): Promise<NumberedTables> {
+    if (hasSchema && virtual.length > 0) return 'all';
+    // With --data-only, an index with external content is filled anew in the target.
+    const isNeeded = hasSchema
+      ? (await this.#connection.first(HAS_VIRTUAL_TABLE)) !== undefined
+      : virtual.some(({ sql }) => fts5ContentOption(sql) === undefined);
+    return isNeeded ? 'with gaps' : 'none';
+  }
+
   async #table(
     { name, sql }: SchemaObject,
     hasSchema: boolean,
-    keepsRowids: boolean,
+    numbered: NumberedTables,
   ): Promise<void> {
     const create = sql.replace(/^CREATE TABLE (?=['"])/, 'CREATE TABLE IF NOT EXISTS ');
     if (hasSchema) this.#line(withSemicolon(create));
-    if (keepsRowids && (await this.#wouldBeRenumbered(name))) await this.#rows(name, true);
+    if (await this.#needsRowids(name, numbered)) await this.#rows(name, true);
     else await this.#rows(name);
   }
 
-  /** Whether a table's rowids have gaps, and no INTEGER PRIMARY KEY holds them. */
-  async #wouldBeRenumbered(table: string): Promise<boolean> {
+  async #needsRowids(table: string, numbered: NumberedTables): Promise<boolean> {
     const connection = this.#connection;
+    if (numbered === 'none' || !(await hasHiddenRowids(connection, table))) return false;
+    if (numbered === 'all') return true;
     const rowid = await this.#rowidName(table, await columnNames(connection, table));
-    if (rowid === undefined || (await connection.first(INTEGER_KEY, [table])) !== undefined)
-      return false;
+    if (rowid === undefined) return false;
     const gaps = `SELECT min(${rowid}) <> 1 OR max(${rowid}) <> count(*) AS found FROM ${quoteIdentifier(table)}`;
     return (await connection.first<{ found: number | null }>(gaps))?.found === 1;
   }
@@ -125,27 +142,40 @@ class Dump {
     else if (content === '')
       this.#line(`-- left out: ${table}, which is a contentless full-text table (content='')`);
     else {
-      const indexed = await indexedRows(this.#connection, name, sql);
-      if (indexed === undefined || indexed >= (await countRows(this.#connection, content)))
-        this.#rebuilt.push(name);
+      const obstacle = await this.#whyNotRebuilt(name, sql, content);
+      if (obstacle === undefined) this.#rebuilt.push(name);
       else {
-        const note = `left out: the full-text index ${table}, which has only some rows of its table. Unless triggers fill it in the target, dump without --data-only`;
+        const note = `left out: the full-text index ${table}, which ${obstacle}. Unless triggers fill it in the target, dump without --data-only`;
         this.#line(`-- ${note}`);
         console.error(note);
       }
     }
   }
 
+  async #whyNotRebuilt(
+    index: string,
+    create: string,
+    content: string,
+  ): Promise<string | undefined> {
+    const connection = this.#connection;
+    if ((await computedColumns(connection, index, content)).length > 0)
+      return 'has a column that its table lacks';
+    const indexed = await indexedRows(connection, index, create);
+    const isPartial = indexed !== undefined && indexed < (await countRows(connection, content));
+    return isPartial ? 'has only some rows of its table' : undefined;
+  }
+
   async #rows(name: string, hasRowids = this.#options.has('--preserve-rowids')): Promise<void> {
     const names = await columnNames(this.#connection, name);
     const columns = names.map(quoteIdentifier);
     let head = `INSERT INTO ${plainIdentifier(name)}`;
+    const rowid = await this.#rowidName(name, names);
     if (hasRowids) {
-      const rowid = await this.#rowidName(name, names);
       if (rowid !== undefined) columns.unshift(rowid);
       head += `(${columns.join(',')})`;
     }
-    for await (const row of literalRows(this.#connection, name, columns, this.#session.signal)) {
+    const { signal } = this.#session;
+    for await (const row of literalRows(this.#connection, name, columns, { rowid, signal })) {
       this.#line(`${head} VALUES${row};`);
     }
   }

@@ -113,14 +113,12 @@ COMMIT;`;
   );
 });
 
-test('a contentless full-text table cannot be restored from a dump', async () => {
-  const dump = `BEGIN;
-INSERT INTO sqlite_schema(type,name,tbl_name,rootpage,sql)VALUES('table','t','t',0,'CREATE VIRTUAL TABLE t using fts5(a, content='''')');
-INSERT INTO t_data VALUES(1,X'0101');
-INSERT INTO t_data VALUES(137438953473,X'0000000d0530776f726405020204');
-COMMIT;`;
-  const { error } = await world.run('contentless', dump);
-  expect(error).toMatch(/^NOT_SUPPORTED: the full-text table "t" is contentless .*\[line 4\]$/);
+test('a contentless full-text table is restored from a dump', async () => {
+  const source = `CREATE VIRTUAL TABLE t USING fts5(a, content='', contentless_delete=1);
+    INSERT INTO t(rowid, a) VALUES(5, 'word'), (6, 'word'); DELETE FROM t WHERE rowid = 6;`;
+  const { text } = await world.run('contentless', `${source}\n.dump`);
+  const copy = await world.run('contentless-copy', `${text}SELECT rowid FROM t('word');`);
+  expect(copy).toEqual({ text: '5\n', error: '' });
 });
 
 describe.skipIf(!hasSqlite3)('a database of the sqlite3 program can be loaded', () => {

@@ -10,14 +10,18 @@ import { formatBlob, quoteIdentifier, sqlValue } from '../../../common/sql/index
 
 const TEXT_MARK = 't';
 
-/** Yields each row of a table as SQL, in parentheses. `columns` are quoted. */
+/** Yields each row of a table as SQL, in parentheses. `columns` are quoted. The rows are in the order of `rowid`, if given. */
 export async function* literalRows(
   connection: Executor,
   table: string,
   columns: readonly string[],
-  signal?: AbortSignal,
+  {
+    rowid,
+    signal,
+  }: { readonly rowid?: string | undefined; readonly signal?: AbortSignal | undefined } = {},
 ): AsyncGenerator<string> {
-  const select = `SELECT ${columns.map(exactColumn).join(',')} FROM ${quoteIdentifier(table)}`;
+  const order = rowid === undefined ? '' : ` ORDER BY ${rowid}`;
+  const select = `SELECT ${columns.map(exactColumn).join(',')} FROM ${quoteIdentifier(table)}${order}`;
   for await (const row of connection.stream(select, [], { integers: 'bigint', signal })) {
     yield `(${Array.from(row, exactLiteral).join(',')})`;
   }

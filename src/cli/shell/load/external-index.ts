@@ -1,12 +1,28 @@
-import type { Executor } from '../../../client/index.ts';
-import { QuorateError, type Value } from '../../../common/base/index.ts';
-import { fts5Option, plainIdentifier, quoteIdentifier } from '../../../common/sql/index.ts';
-import { DumpedIndex, type ExternalIndex } from '../../../host/index.ts';
+import {
+  type DatabaseConnection,
+  type Executor,
+  writeShadowTables,
+} from '../../../client/index.ts';
+import { QuorateError } from '../../../common/base/index.ts';
+import {
+  fts5Option,
+  plainIdentifier,
+  ROWID_NAMES,
+  sameName,
+  tablesBehind,
+} from '../../../common/sql/index.ts';
+import type { ExternalIndex } from '../../../host/index.ts';
+import type { KeptRowids } from './rowids.ts';
+import { columnNames, countRows } from './tables.ts';
 
-const ROWIDS_PER_STATEMENT = 10_000;
+/** The errors of a leader that does not let this client write to shadow tables, and that of a damaged index. */
+const NOT_LOADED = ['FORBIDDEN', 'NOT_SUPPORTED', 'SQLITE_ERROR', 'SQLITE_CORRUPT'];
 
 /** Returns the SQL for one of FTS5's commands. */
-export function fts5Command(name: string, command: 'rebuild' | 'delete-all'): string {
+export function fts5Command(
+  name: string,
+  command: 'rebuild' | 'delete-all' | 'integrity-check',
+): string {
   const table = plainIdentifier(name);
   return `INSERT INTO ${table}(${table}) VALUES('${command}')`;
 }
@@ -22,75 +38,59 @@ export async function indexedRows(
     : await countRows(connection, `${name}_docsize`);
 }
 
-export async function countRows(connection: Executor, table: string): Promise<number> {
-  const [{ n }] = await connection.query<{ n: number }>(
-    `SELECT count(*) AS n FROM ${quoteIdentifier(table)}`,
+/** Returns the columns of an index that its content table lacks. Only triggers can fill them, so 'rebuild' fails. */
+export async function computedColumns(
+  connection: Executor,
+  index: string,
+  content: string,
+): Promise<string[]> {
+  const known = [...ROWID_NAMES, ...(await readableColumns(connection, content))];
+  const columns = await columnNames(connection, index);
+  return columns.filter((column) => !known.some((each) => sameName(each, column)));
+}
+
+async function readableColumns(connection: Executor, table: string): Promise<string[]> {
+  const sql = 'SELECT name FROM pragma_table_xinfo(?)';
+  return (await connection.query<{ name: string }>(sql, [table])).map(({ name }) => name);
+}
+
+/** Whether the numbers in a dumped index still stand for the same rows. A contentless index may refer to any table. */
+export async function keepsNumbers(
+  connection: Executor,
+  { content, key }: ExternalIndex,
+  rowids: KeptRowids,
+): Promise<boolean> {
+  if (content === '') return await rowids.areKept(connection);
+  const schema = await connection.query<{ type: string; name: string; sql: string }>(
+    "SELECT type, name, sql FROM sqlite_schema WHERE type IN ('table', 'view')",
   );
-  return n;
+  const tables = tablesBehind(content, schema);
+  const isTable = tables.some((table) => sameName(table, content));
+  if (isTable && (await readableColumns(connection, content)).some((each) => sameName(each, key)))
+    return true;
+  return await rowids.areKept(connection, tables);
 }
 
 /**
- * Returns the statements that fill a full-text index from its loaded content table, so that it finds the same rows as the
- * index in the dump, whose shadow tables `inserts` fill. Throws NOT_SUPPORTED if no statements can.
+ * Makes an index exactly what it was in the source, with the `inserts` that fill its shadow tables. Returns the error if
+ * the leader does not allow that, or finds the index damaged. The index is then as before.
  */
-export async function refillExternalIndex(
-  connection: Executor,
-  index: ExternalIndex,
+export async function loadUnchanged(
+  connection: DatabaseConnection,
+  name: string,
   inserts: readonly string[],
-): Promise<string[]> {
-  const { name, content, key } = index;
-  const dumped = new DumpedIndex(index, inserts);
-
-  /** Yields the loaded rows under the rowids that they may have had in the source; undefined leaves a row out. */
-  async function* rowsAs(
-    rowidOf: (rowid: Value, position: number) => Value | undefined,
-  ): AsyncGenerator<Value[]> {
-    // FTS5 reads any value as the bytes of a string, which need not be valid UTF-8.
-    const values = dumped.columns.map((column) => `CAST(${quoteIdentifier(column)} AS BLOB)`);
-    const query = `SELECT ${[quoteIdentifier(key), ...values].join(',')} FROM ${quoteIdentifier(content)} ORDER BY 1`;
-    let position = 0;
-    for await (const row of connection.stream(query, [], { integers: 'bigint' })) {
-      const [own, ...rest] = Array.from<Value>(row);
-      const rowid = rowidOf(own, position++);
-      if (rowid !== undefined) yield [rowid, ...rest];
-    }
-  }
-
+): Promise<QuorateError | undefined> {
+  let refusal: QuorateError | undefined;
+  await connection.execute('SAVEPOINT dumped_index');
   try {
-    const rowids = dumped.rowids();
-    // A dump without rowids closes the gaps between the rows, and keeps their order.
-    const former = (rowid: Value, position: number): Value | undefined =>
-      Number(rowids[position]) >= Number(rowid) ? rowids[position] : undefined;
-    const isComplete = rowids.length === (await countRows(connection, content));
-    if (isComplete && (await dumped.matches(rowsAs(former)))) return [fts5Command(name, 'rebuild')];
-    const listed = new Set(rowids.map(String));
-    if (await dumped.matches(rowsAs((rowid) => (listed.has(String(rowid)) ? rowid : undefined))))
-      return indexOnly(index, rowids);
-    // The list may lack rows without a word, and have rows that are gone, since a REPLACE fires no delete trigger.
-    if (await dumped.includes(rowsAs((rowid) => rowid))) return [fts5Command(name, 'rebuild')];
-  } finally {
-    dumped.close();
+    await connection.execute(fts5Command(name, 'delete-all'));
+    for (const insert of inserts) await writeShadowTables(connection, insert);
+    await connection.execute(fts5Command(name, 'integrity-check'));
+  } catch (error) {
+    if (!(error instanceof QuorateError) || !NOT_LOADED.includes(error.code)) throw error;
+    refusal = error;
+    await connection.execute('ROLLBACK TO dumped_index');
   }
-  throw new QuorateError(
-    'NOT_SUPPORTED',
-    `the full-text index ${name} in the dump does not match the rows of ${content}, so searches would find other rows than in the source. ` +
-      'If the table has no INTEGER PRIMARY KEY, dump the source with .dump --preserve-rowids. ' +
-      'To keep any index as it is, load the database file with quorate restore. ' +
-      `To make all rows searchable, run ${fts5Command(name, 'rebuild')} in the source, and dump it again`,
-  );
-}
-
-function indexOnly(
-  { name, content, key, columns }: ExternalIndex,
-  rowids: readonly Value[],
-): string[] {
-  const [id, list] = [quoteIdentifier(key), columns.map(quoteIdentifier).join(',')];
-  const copy = `INSERT INTO ${quoteIdentifier(name)}(rowid,${list}) SELECT ${id},${list} FROM ${quoteIdentifier(content)}`;
-  const statements = [fts5Command(name, 'delete-all')];
-  for (let at = 0; at < rowids.length; at += ROWIDS_PER_STATEMENT) {
-    statements.push(
-      `${copy} WHERE ${id} IN (${rowids.slice(at, at + ROWIDS_PER_STATEMENT).join(',')})`,
-    );
-  }
-  return statements;
+  await connection.execute('RELEASE dumped_index');
+  return refusal;
 }

@@ -1,6 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { type ShellWorld, startShellWorld } from '../../../../test/support/cli/shell-world.ts';
+import {
+  type Printed,
+  type ShellWorld,
+  startShellWorld,
+} from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
 import { knownFault } from '../../../../test/support/known-fault.ts';
 import { picker } from '../../../../test/support/picker.ts';
@@ -13,7 +17,9 @@ const searchIn = (index: string): string =>
     (word) =>
       `SELECT '${word}', id FROM post WHERE rowid IN (SELECT rowid FROM ${index}('${word}')) ORDER BY id;\n`,
   ).join('');
-const LOOK = `${searchIn('search')}SELECT rowid, body FROM own ORDER BY 1; SELECT * FROM box ORDER BY id;\n`;
+const LOOK = `${searchIn('search')}SELECT rowid, body FROM own ORDER BY 1; SELECT * FROM box ORDER BY id; SELECT * FROM figs;\n`;
+/** Newer versions of sqlite3 distrust the schema, and then refuse a view that searches. */
+const TRUSTING = 'PRAGMA trusted_schema=ON;\n';
 
 let world: ShellWorld;
 
@@ -24,13 +30,18 @@ beforeAll(async () => {
 afterAll(() => world.close());
 
 const sqlite3 = (input: string): string =>
-  execFileSync('sqlite3', ['-bail', ':memory:'], { input, encoding: 'utf8' });
+  execFileSync('sqlite3', ['-bail', ':memory:'], { input: TRUSTING + input, encoding: 'utf8' });
 
-/** Returns the SQL of a database, and whether its index can be understood from a dump without rowids. */
-function generate(seed: number): { readonly sql: string; readonly needsRowids: boolean } {
+interface Generated {
+  readonly sql: string;
+  /** Whether a dump without rowids may not show which rows the index means. */
+  readonly needsRowids: boolean;
+}
+
+function generate(seed: number): Generated {
   const pick = picker(new SeededRandom(seed));
   const key = pick(['INTEGER PRIMARY KEY', 'TEXT PRIMARY KEY', 'TEXT PRIMARY KEY']);
-  const content = pick(['post', 'post', 'shown, content_rowid = n']);
+  const content = pick(['post', 'post', 'post', 'shown, content_rowid = n', "''"]);
   const option = pick([
     '',
     ', columnsize = 0',
@@ -40,43 +51,53 @@ function generate(seed: number): { readonly sql: string; readonly needsRowids: b
   ]);
   const indexed = pick(['true', 'true', 'id % 2 = 0', 'id <> 3', 'false']);
   const deleted = pick(['false', 'id = 1', 'id IN (2, 5)']);
+  const isComputed = pick([false, false, true]);
+  // Beside a generated column, SQLite scans an index that has all the stored ones.
+  const isCovered = pick([false, false, true]);
   const tables = [
-    `CREATE TABLE post(id ${key}, body TEXT, n)`,
-    `CREATE VIRTUAL TABLE search USING fts5(body, n UNINDEXED, content = ${content}${option})`,
+    `CREATE TABLE post(id ${key}, body TEXT, n${isCovered ? ', loud TEXT AS (upper(body))' : ''})`,
+    `CREATE VIRTUAL TABLE search USING fts5(body, n UNINDEXED${isComputed ? ', tag' : ''}, content = ${content}${option})`,
   ];
+  const [tag, value] = isComputed ? [', tag', ", iif(id % 3, 'elder', 'date')"] : ['', ''];
   const statements = [
     ...pick([tables, tables.toReversed()]),
+    ...(isCovered ? ['CREATE INDEX covering ON post(body DESC, id, n)'] : []),
     'CREATE VIEW shown AS SELECT rowid AS n, body FROM post',
     ...WORDS.map(
       (word, i) => `INSERT INTO post VALUES(${i + 1}, '${word} isn''t ${pick(WORDS)}', 0.5)`,
     ),
     `DELETE FROM post WHERE ${deleted}`,
-    `INSERT INTO search(rowid, body) SELECT rowid, body FROM post WHERE ${indexed}`,
+    `INSERT INTO search(rowid, body${tag}) SELECT rowid, body${value} FROM post WHERE ${indexed}`,
     'CREATE VIRTUAL TABLE own USING fts5(body)',
     'INSERT INTO own(rowid, body) SELECT rowid, body FROM post',
+    "CREATE VIEW figs AS SELECT highlight(own, 0, '[', ']') FROM own WHERE own MATCH 'fig' ORDER BY rowid",
     'CREATE VIRTUAL TABLE box USING rtree(id, x0, x1, +label)',
     'INSERT INTO box SELECT rowid, id, id + 0.5, body FROM post',
     ...pick([[], ['VACUUM']]),
   ];
-  const needsRowids = key.startsWith('TEXT') && deleted !== 'false' && indexed.startsWith('id');
-  return { sql: `${statements.join(';\n')};\n`, needsRowids };
+  const isRenumbered = deleted !== 'false' || isCovered;
+  const isIncomparable = content === "''" || (isComputed && option.includes('detail'));
+  const isRebuildable = indexed === 'true' && !isComputed && !(isCovered && content !== 'post');
+  const needsRowids =
+    key.startsWith('TEXT') && (isIncomparable || (isRenumbered && !isRebuildable));
+  return { sql: `${statements.join(';\n')};\n`, needsRowids: needsRowids && indexed !== 'false' };
 }
 
-async function expectRefusal(database: string, dump: string): Promise<void> {
-  expect((await world.run(database, dump)).error).toMatch(
-    /^NOT_SUPPORTED: the full-text index search .*--preserve-rowids/,
-  );
+async function expectRefusal(database: string, { error }: Printed): Promise<void> {
+  expect(error).toMatch(/^NOT_SUPPORTED: the full-text index search .*--preserve-rowids/);
   expect(await world.run(database, 'SELECT name FROM sqlite_schema;')).toEqual({
     text: '',
     error: '',
   });
 }
 
-test.skipIf(!hasSqlite3).each(seedsOr(6, 1))(
+test.skipIf(!hasSqlite3).each(seedsOr(12, 1))(
   'a loaded dump finds what its source finds: seed %i',
   async (seed) => {
     const { sql, needsRowids } = generate(seed);
-    const all = LOOK + searchIn('own');
+    const write =
+      "INSERT INTO search(rowid, body) VALUES(99, 'grape'); SELECT rowid FROM search('grape');";
+    const all = `${LOOK + searchIn('own')}${write} INSERT INTO search(search) VALUES('integrity-check');`;
     const expected = { text: sqlite3(sql + all), error: '' };
     const { text: ours } = await world.run(`source-${seed}`, `${sql}.dump`);
     expect(await world.run(`ours-${seed}`, ours + all)).toEqual(expected);
@@ -84,13 +105,9 @@ test.skipIf(!hasSqlite3).each(seedsOr(6, 1))(
     expect(
       await world.run(`numbered-${seed}`, sqlite3(`${sql}.dump --preserve-rowids`) + all),
     ).toEqual(expected);
-    const theirs = sqlite3(`${sql}.dump`);
-    if (needsRowids) await expectRefusal(`theirs-${seed}`, theirs);
-    else
-      expect(await world.run(`theirs-${seed}`, theirs + LOOK)).toEqual({
-        text: sqlite3(sql + LOOK),
-        error: '',
-      });
+    const theirs = await world.run(`theirs-${seed}`, sqlite3(`${sql}.dump`) + LOOK);
+    if (needsRowids && theirs.error !== '') await expectRefusal(`theirs-${seed}`, theirs);
+    else expect(theirs).toEqual({ text: sqlite3(sql + LOOK), error: '' });
   },
 );
 
@@ -116,13 +133,88 @@ const TRIGGER = `CREATE TRIGGER added AFTER INSERT ON post WHEN NOT new.draft
 const ROWS = "INSERT INTO post VALUES(1, 'apple', 0), (2, 'banana', 1);\n";
 const REBUILD = "INSERT INTO search(search) VALUES('rebuild');\n";
 
-test('an index with other words than its table is refused, until the source has rebuilt it', async () => {
+test('an index with other words than its table finds what it found in the source', async () => {
   const outdated = `${TABLES}${ROWS}${REBUILD}UPDATE post SET body = 'fig' WHERE id = 2;\n`;
-  await expectRefusal('refused', (await world.run('outdated', `${outdated}.dump`)).text);
-  const { text } = await world.run('outdated', `${REBUILD}.dump`);
-  expect(await world.run('refused', text + searchIn('search'))).toEqual({
-    text: 'apple|1\nfig|2\n',
+  const { text } = await world.run('outdated', `${outdated}.dump`);
+  expect(await world.run('outdated-copy', text + searchIn('search'))).toEqual({
+    text: 'apple|1\nbanana|2\n',
     error: '',
+  });
+});
+
+test('a large index can be written to in the transaction that loads it, also beside a vector index', async () => {
+  const many = `WITH RECURSIVE n(i) AS (SELECT 3 UNION ALL SELECT i + 1 FROM n WHERE i < 3000)
+    INSERT INTO post SELECT i, hex(i * 7919) || ' ' || hex(-i) || ' ' || hex(i * i * i * i), 0 FROM n;
+    CREATE TABLE doc(v F32_BLOB(1)); CREATE INDEX near ON doc(libsql_vector_idx(v));`;
+  const { text } = await world.run('large', `${TABLES}${TRIGGER}${ROWS}${many}\n.dump`);
+  const more = text.replace(/COMMIT;\n$/, "INSERT INTO post VALUES(0, 'fig', 0); COMMIT;");
+  const look = `${searchIn('search')}SELECT rowid FROM search(hex(-2999)); PRAGMA integrity_check;`;
+  const expected = { text: 'apple|1\nfig|0\n2999\nok\n', error: '' };
+  expect(await world.run('large-copy', more + look)).toEqual(expected);
+  expect(await world.run('large-copy', look)).toEqual(expected);
+});
+
+test('an index loads without a transaction around the dump', async () => {
+  const { text } = await world.run('bare', `${TABLES}${TRIGGER}${ROWS}.dump`);
+  const bare = text.replace('BEGIN TRANSACTION;', '').replace('COMMIT;', '');
+  expect(await world.run('bare-copy', bare + searchIn('search'))).toEqual({
+    text: 'apple|1\n',
+    error: '',
+  });
+});
+
+test('shadow tables are read-only again after a load', async () => {
+  const { text } = await world.run('guarded', `${TABLES}${ROWS}${REBUILD}.dump`);
+  const { error } = await world.run('guarded-copy', `${text}DELETE FROM search_data;`);
+  expect(error).toContain('search_data may not be modified');
+});
+
+test('a damaged index is refused', async () => {
+  const { text } = await world.run('damaged', `${TABLES}${ROWS}${REBUILD}.dump`);
+  const lacking = text.replace(/^INSERT INTO search_data VALUES\(\d{3,},.*$/m, '');
+  expect((await world.run('damaged-copy', lacking)).error).toMatch(
+    /^NOT_SUPPORTED: .*intact index/,
+  );
+  expect((await world.run('damaged-copy', 'SELECT name FROM sqlite_schema;')).text).toBe('');
+});
+
+describe('a table with a text key', () => {
+  const TEXT_KEY = `CREATE TABLE post(id TEXT PRIMARY KEY, body, draft);
+    INSERT INTO post VALUES('z', 'fig', 0), ('a', 'apple', 0), ('b', 'banana', 0);`;
+  const JOINED = 'CREATE VIRTUAL TABLE search USING fts5(body);';
+  const FILL = 'INSERT INTO search(rowid, body) SELECT rowid, body FROM post;';
+  const GAP = "DELETE FROM post WHERE id = 'z';";
+  const FOUND = { text: 'apple|a\nbanana|b\n', error: '' };
+
+  test.each([
+    ['--data-only', `${TEXT_KEY}DELETE FROM post;${JOINED}`],
+    ['post', `${JOINED}INSERT INTO search(rowid, body) VALUES(2, 'apple'), (3, 'banana');`],
+  ])('keeps its rowids in .dump %s', async (option, target) => {
+    const name = option.replaceAll('-', '');
+    const { text } = await world.run(name, `${TEXT_KEY}${GAP}${JOINED}${FILL}\n.dump ${option}`);
+    expect(await world.run(`${name}-copy`, target + text + searchIn('search'))).toEqual(FOUND);
+  });
+
+  test('can be added to other rows with --data-only, if its index has external content', async () => {
+    const index = JOINED.replace('body', 'body, content = post');
+    const source = `${TEXT_KEY}${GAP}${index}${FILL}\n.dump --data-only`;
+    const { text } = await world.run('added', source);
+    const target = `${TEXT_KEY}UPDATE post SET id = upper(id), body = 'other';${index}`;
+    expect(await world.run('added-copy', target + text + searchIn('search'))).toEqual(FOUND);
+  });
+
+  test('is indexed anew if a dump of 0.6.0 lists it in the order of an index', async () => {
+    const sql = `CREATE TABLE post(id TEXT PRIMARY KEY, loud TEXT AS (upper(id)));
+      INSERT INTO post VALUES('fig'), ('apple');
+      CREATE VIRTUAL TABLE search USING fts5(id, content = post); ${REBUILD}.dump`;
+    const old = (await world.run('covered', sql)).text.replace(
+      /(^INSERT INTO post.*\n)+/m,
+      "INSERT INTO post VALUES('apple');\nINSERT INTO post VALUES('fig');\n",
+    );
+    expect(await world.run('covered-copy', old + searchIn('search'))).toEqual({
+      text: 'apple|apple\nfig|fig\n',
+      error: '',
+    });
   });
 });
 
@@ -158,7 +250,10 @@ test.each([
 test('a draft is not taken for the deleted row whose words it has', async () => {
   const change = "INSERT INTO post VALUES(3, 'banana', 1); DELETE FROM post WHERE id = 2;";
   const { text } = await world.run('redrafted', `${TABLES}${ROWS}${REBUILD}${change}\n.dump`);
-  await expectRefusal('redrafted-copy', text);
+  expect(await world.run('redrafted-copy', text + searchIn('search'))).toEqual({
+    text: 'apple|1\n',
+    error: '',
+  });
 });
 
 test('drafts stay out of an index that a script fills, and out of its dump with --data-only', async () => {
@@ -173,6 +268,21 @@ test('drafts stay out of an index that a script fills, and out of its dump with 
   expect(await world.run('drafts-copy', TABLES + TRIGGER + text + searchIn('search'))).toEqual(
     published,
   );
+});
+
+test('--data-only leaves an index with a computed column to the triggers', async () => {
+  const schema = TABLES.replace('body, content', 'body, tag, content') + TRIGGER;
+  const notice = vi.spyOn(console, 'error').mockImplementationOnce(() => undefined);
+  const { text } = await world.run(
+    'tagged',
+    `${schema}${ROWS}DELETE FROM post WHERE draft;\n.dump --data-only`,
+  );
+  expect(notice).toHaveBeenCalledWith(expect.stringContaining('a column that its table lacks'));
+  notice.mockRestore();
+  expect(await world.run('tagged-copy', schema + text + searchIn('search'))).toEqual({
+    text: 'apple|1\n',
+    error: '',
+  });
 });
 
 test('--data-only rebuilds a complete index after its table is filled', async () => {

@@ -1,4 +1,4 @@
-import type { Executor } from '../../../client/index.ts';
+import type { DatabaseConnection } from '../../../client/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
 import {
   classify,
@@ -16,8 +16,12 @@ import {
   unquoted,
   wordsOf,
 } from '../../../common/sql/index.ts';
+import type { ExternalIndex } from '../../../host/index.ts';
 import { literalRows } from './exact-values.ts';
-import { fts5Command, indexedRows, refillExternalIndex } from './external-index.ts';
+import { fts5Command, indexedRows } from './external-index.ts';
+import { loadIndex } from './load-index.ts';
+import { KeptRowids } from './rowids.ts';
+import { columnNames } from './tables.ts';
 
 /** Matches the INSERT into sqlite_schema with which a dump creates a virtual table. */
 const SCHEMA_ROW =
@@ -25,7 +29,8 @@ const SCHEMA_ROW =
 const SHADOWS = "SELECT name FROM pragma_table_list WHERE type = 'shadow'";
 /** Matches the two rows (averages and structure) that the `_data` shadow table has even for an empty FTS5 table. */
 const FTS5_OWN_ROWS = /^\((?:1|10),/;
-const MERGED_LENGTH = 4096;
+/** Rows are merged into statements of about this many characters, since one for each row takes several times as long. */
+const MERGED_LENGTH = 256 * 1024;
 const LEAF_ROW = /^\(\s*(-?\d+)\s*,\s*(-?\d+)\s*(?:,\s*([\s\S]*))?\)$/;
 const NODE_ROW = /^\(\s*(-?\d+)\s*,\s*x'([0-9a-f]*)'\s*\)$/i;
 
@@ -34,15 +39,18 @@ interface ShadowedTable {
   /** Returns the statements to run instead of an INSERT into the shadow table whose name ends with `_suffix`. */
   insert(suffix: string, insert: Pick<InsertValues, 'columns' | 'rows'>): readonly string[];
   /** Returns the statements to run once all rows are loaded. */
-  finish(connection: Executor): readonly string[] | Promise<readonly string[]>;
+  finish(
+    connection: DatabaseConnection,
+    rowids: KeptRowids,
+  ): readonly string[] | Promise<readonly string[]>;
   /** Whether the script has inserted values into the virtual table itself, as some tools do, without their rowids. */
   hasRowsWithoutIds?: boolean;
 }
 
 /**
  * Translates the statements with which a dump restores virtual tables. A dump writes directly to sqlite_schema and to
- * the shadow tables, which Quorate does not allow. So the rows are inserted into the virtual table instead, which
- * rebuilds its index.
+ * the shadow tables, which ordinary SQL may not do. So the rows are inserted into the virtual table instead, which
+ * rebuilds its index. For a full-text index that does not store its rows, see `loadIndex`.
  */
 export class VirtualTables {
   readonly #tables = new Map<string, ShadowedTable>();
@@ -52,22 +60,31 @@ export class VirtualTables {
   readonly #awaitingShadowTables = new Set<string>();
   /** The ordinary tables that the script has created. After a VACUUM, shadow tables come before their virtual table. */
   readonly #created = new Set<string>();
-  readonly #connection: () => Promise<Executor>;
+  readonly #rowids = new KeptRowids();
+  readonly #connection: () => Promise<DatabaseConnection>;
   readonly #insertPostponedRows: () => Promise<void>;
 
   /** `connection` resolves to the shell's connection once all earlier statements have run, or have been postponed. */
-  constructor(connection: () => Promise<Executor>, insertPostponedRows: () => Promise<void>) {
+  constructor(
+    connection: () => Promise<DatabaseConnection>,
+    insertPostponedRows: () => Promise<void>,
+  ) {
     this.#connection = connection;
     this.#insertPostponedRows = insertPostponedRows;
   }
 
   /** Returns what to run instead of a statement; undefined: the statement itself. Throws QuorateError. */
   async translated(sql: string): Promise<readonly string[] | undefined> {
-    const { kind, pragma } = classify(sql);
+    const { kind, pragma, target } = classify(sql);
+    if (kind === 'insert' && target !== undefined) this.#rowids.note(target.name, sql);
     if (pragma?.name === 'writable_schema' && pragma.value !== undefined) {
       return isOn(pragma.value) ? [] : await this.#finish();
     }
-    if (kind === 'commit') return [...(await this.#finish()), sql];
+    if (kind === 'commit') {
+      const statements = await this.#finish();
+      this.#rowids.clear();
+      return [...statements, sql];
+    }
     const row = SCHEMA_ROW.exec(sql)?.[1];
     const create = row === undefined ? sql : unquoted(row);
     const words = createsTable(create) ? wordsOf(create) : [];
@@ -120,7 +137,7 @@ export class VirtualTables {
     const connection = await this.#connection();
     await this.#insertPostponedRows();
     const statements: (readonly string[])[] = [];
-    for (const table of tables) statements.push(await table.finish(connection));
+    for (const table of tables) statements.push(await table.finish(connection, this.#rowids));
     return statements.flat();
   }
 
@@ -168,7 +185,7 @@ function shadowSuffixes(module: string, create: string): string[] {
   if (module.startsWith('rtree')) return ['node', 'rowid', 'parent'];
   if (module !== 'fts5') return [];
   const suffixes = ['data', 'idx', 'config'];
-  if (fts5Content(create) === 'own') suffixes.push('content');
+  if (fts5ContentOption(create) === undefined) suffixes.push('content');
   if (fts5Option(create, 'columnsize') !== '0') suffixes.push('docsize');
   return suffixes;
 }
@@ -179,30 +196,28 @@ function createsTable(sql: string): boolean {
   return target.type === 'table' || target.type === 'virtual table';
 }
 
-export async function columnNames(connection: Executor, table: string): Promise<string[]> {
-  const sql = 'SELECT name FROM pragma_table_info(?)';
-  return (await connection.query<{ name: string }>(sql, [table])).map(({ name }) => name);
-}
-
 /** Returns SQL that empties a virtual table before it is filled from shadow tables: DB Browser dumps its rows twice. */
 function emptied(table: string): string {
   return `DELETE FROM ${table}`;
 }
 
-/** Returns where an FTS5 table stores its content: in itself, in an external table, or nowhere (contentless). */
-function fts5Content(create: string): 'own' | 'other' | 'none' {
-  const content = fts5ContentOption(create);
-  if (content === undefined) return 'own';
-  return content === '' ? 'none' : 'other';
-}
-
 /** Restores an FTS5 table from its shadow tables: https://www.sqlite.org/fts5.html#fts5_data_structures */
 function fts5Table(name: string, columns: readonly string[], create: string): ShadowedTable {
+  const content = fts5ContentOption(create);
+  if (content === undefined) return tableWithContent(name, columns);
+  const key = fts5Option(create, 'content_rowid') ?? 'rowid';
+  return indexWithoutContent({ name, create, columns, content, key });
+}
+
+/** Returns the SQL that gives an FTS5 table the settings in rows of its `_config` table. */
+function configured(name: string, rows: readonly string[]): string {
   const table = quoteIdentifier(name);
-  const content = fts5Content(create);
+  return `INSERT INTO ${table}(${table}, rank) SELECT * FROM (VALUES${rows.join(',')}) WHERE column1 <> 'version'`;
+}
+
+function tableWithContent(name: string, columns: readonly string[]): ShadowedTable {
+  const table = quoteIdentifier(name);
   let hasOwnRows = false;
-  /** For external content: the statements that would restore the shadow tables as they were. */
-  const dumped: string[] = [];
   /** Maps a column of the `_content` shadow table (id, c0, c1, …) to the column of the FTS5 table itself. */
   const columnOf = (written: string): string => {
     const own = foldCase(nameIn(written.trim()));
@@ -212,57 +227,55 @@ function fts5Table(name: string, columns: readonly string[], create: string): Sh
   };
   return {
     insert: (suffix, { columns: written, rows }) => {
-      if (suffix === 'content') {
-        const names =
-          written === ''
-            ? ['rowid', ...columns.map(quoteIdentifier)]
-            : written.slice(1, -1).split(',').map(columnOf);
-        const insert = `INSERT INTO ${table}(${names.join(',')}) VALUES${rows.join(',')}`;
-        if (hasOwnRows) return [insert];
-        hasOwnRows = true;
-        return [emptied(table), insert];
-      }
-      if (content === 'other')
-        addRows(
-          dumped,
-          `REPLACE INTO ${quoteIdentifier(`${name}_${suffix}`)}${written} VALUES`,
-          rows,
-        );
-      if (suffix === 'config') {
-        const settings = `SELECT * FROM (VALUES${rows.join(',')}) WHERE column1 <> 'version'`;
-        return [`INSERT INTO ${table}(${table}, rank) ${settings}`];
-      }
-      if (suffix === 'data' && content === 'none' && !rows.every((r) => FTS5_OWN_ROWS.test(r))) {
-        throw new QuorateError(
-          'NOT_SUPPORTED',
-          `the full-text table ${table} is contentless (content=''), so its index cannot be rebuilt from a dump. Load the database file with quorate restore instead`,
-        );
-      }
-      return [];
+      if (suffix === 'config') return [configured(name, rows)];
+      if (suffix !== 'content') return [];
+      const names =
+        written === ''
+          ? ['rowid', ...columns.map(quoteIdentifier)]
+          : written.slice(1, -1).split(',').map(columnOf);
+      const insert = `INSERT INTO ${table}(${names.join(',')}) VALUES${rows.join(',')}`;
+      if (hasOwnRows) return [insert];
+      hasOwnRows = true;
+      return [emptied(table), insert];
     },
-    async finish(connection) {
-      const source = fts5ContentOption(create);
-      if (!source) return [];
-      const key = fts5Option(create, 'content_rowid') ?? 'rowid';
-      if (dumped.length > 0)
-        return await refillExternalIndex(
-          connection,
-          { name, create, columns, content: source, key },
-          dumped,
-        );
-      // A script that has filled the index itself may have left out rows on purpose.
-      const isFilled =
-        !this.hasRowsWithoutIds && Boolean(await indexedRows(connection, name, create));
-      return isFilled ? [] : [fts5Command(name, 'rebuild')];
-    },
+    finish: () => [],
   };
 }
 
-/** Adds rows to the last of the statements if they fit, since a statement for each row takes several times as long. */
-function addRows(statements: string[], head: string, rows: readonly string[]): void {
-  const last = statements.at(-1) ?? '';
-  const fits = last.length < MERGED_LENGTH && last.startsWith(head);
-  statements.push(`${fits ? `${statements.pop()},` : head}${rows.join(',')}`);
+function indexWithoutContent(index: ExternalIndex): ShadowedTable {
+  const { name, create, content } = index;
+  /** The statements that restore the shadow tables as they were, each as its head and its rows. */
+  const dumped: { readonly head: string; readonly rows: string[]; length: number }[] = [];
+  let hasEntries = false;
+  return {
+    insert: (suffix, { columns, rows }) => {
+      const head = `REPLACE INTO ${quoteIdentifier(`${name}_${suffix}`)}${columns} VALUES`;
+      let last = dumped.at(-1);
+      if (last?.head !== head || last.length > MERGED_LENGTH) {
+        last = { head, rows: [], length: 0 };
+        dumped.push(last);
+      }
+      const text = rows.join(',');
+      last.rows.push(text);
+      last.length += text.length;
+      hasEntries ||= suffix === 'data' && !rows.every((row) => FTS5_OWN_ROWS.test(row));
+      return suffix === 'config' ? [configured(name, rows)] : [];
+    },
+    async finish(connection, rowids) {
+      if (content === '' && !hasEntries) return [];
+      if (dumped.length === 0) {
+        // A script that has filled the index itself may have left out rows on purpose.
+        const isFilled =
+          !this.hasRowsWithoutIds && Boolean(await indexedRows(connection, name, create));
+        return isFilled ? [] : [fts5Command(name, 'rebuild')];
+      }
+      const inserts = dumped.map(({ head, rows }) => head + rows.join(','));
+      // Some tools write a blob as a string if it looks like one.
+      inserts.push(`UPDATE ${quoteIdentifier(`${name}_idx`)} SET term = CAST(term AS BLOB)`);
+      await loadIndex(connection, index, inserts, rowids);
+      return [];
+    },
+  };
 }
 
 /** Recovers an R*Tree's rows from its shadow tables: NAME_node has ids and coordinates, NAME_rowid names the leaves. */

@@ -24,6 +24,8 @@ export interface TextWork extends StatementText {
    * node agrees, it does not run the statement, and sets `lent` in its response.
    */
   readonly borrows?: boolean | undefined;
+  /** True if a script may write to shadow tables, inside the session's open transaction. It needs the right to restore (M17). */
+  readonly restores?: boolean | undefined;
 }
 
 /** The work that a session requests from a database. */

@@ -1,0 +1,15 @@
+import type { Executor } from '../../../client/index.ts';
+import { quoteIdentifier } from '../../../common/sql/index.ts';
+
+/** Returns the columns that an INSERT without a column list fills. */
+export async function columnNames(connection: Executor, table: string): Promise<string[]> {
+  const sql = 'SELECT name FROM pragma_table_info(?)';
+  return (await connection.query<{ name: string }>(sql, [table])).map(({ name }) => name);
+}
+
+export async function countRows(connection: Executor, table: string): Promise<number> {
+  const [{ n }] = await connection.query<{ n: number }>(
+    `SELECT count(*) AS n FROM ${quoteIdentifier(table)}`,
+  );
+  return n;
+}
