@@ -225,6 +225,10 @@ export class FakeNode implements NodeServices {
     await this.#change(`read-index ${timeoutMs}`);
     return logIndex(41);
   }
+  async leadership(timeoutMs: number): ReturnType<NodeServices['leadership']> {
+    await this.#change(`leadership ${timeoutMs}`);
+    return { term: term(7), cluster: '', followers: [] };
+  }
   follow(): ReturnType<NodeServices['follow']> {
     return {
       isLeader: false,

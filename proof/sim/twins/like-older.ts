@@ -55,6 +55,11 @@ export function lacking(
 
 /** Returns a server's connection, whose answer to Hello does not announce drafts. */
 export function withoutDrafts(connection: Connection): Connection {
+  return withoutFeatures(RUNS_DRAFTS, connection);
+}
+
+/** Returns a server's connection, whose answer to Hello lacks these bits of the features. */
+export function withoutFeatures(features: number, connection: Connection): Connection {
   let isFirst = true;
   const changed = (bytes: Uint8Array): Uint8Array => {
     const isHello = isFirst && bytes[4] === EXTENSION_RESPONSE.hello;
@@ -64,7 +69,7 @@ export function withoutDrafts(connection: Connection): Connection {
     const hello = decodeExtensionResponse(bytes[4], bytes.subarray(8, end));
     if (hello.type !== 'hello' || hello.features === undefined) return bytes;
     const copy = new Uint8Array(bytes);
-    copy.set(encodeExtensionResponse({ ...hello, features: hello.features & ~RUNS_DRAFTS }));
+    copy.set(encodeExtensionResponse({ ...hello, features: hello.features & ~features }));
     return copy;
   };
   const own: Partial<Connection> = {

@@ -36,6 +36,7 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
     execute: (request, sink) => node.execute(request, watchedSink(request, sink, arrives)),
     watch: (after, sink) => node.watch(after, sink),
     readIndex: (timeoutMs) => node.readIndex(timeoutMs),
+    leadership: (timeoutMs) => node.leadership(timeoutMs),
     follow: (question) => node.follow(question),
     confirmVoter: (question) => node.confirmVoter(question),
     add: (id, address) => node.add(id, address),
@@ -64,7 +65,8 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
 }
 
 function watchedSink(request: NodeRequest, sink: AnswerSink, arrives: Arrival): AnswerSink {
-  if (request.work.action === 'describe') return sink;
+  // A deposed leader may answer a read that its client has to confirm (M38). The workloads check what the client returns.
+  if (request.work.action === 'describe' || request.confirmedBy !== undefined) return sink;
   const leaves = arrives(request.database);
   return {
     rows: (batch) => sink.rows(batch),

@@ -331,6 +331,7 @@ export class World {
     if (!host.endsWith('admin')) this.relayFaults.add(host);
     return createClient({
       usesRelays: this.profile.relays !== undefined,
+      asksFollowers: this.profile.relays !== undefined && program === undefined,
       network,
       clock: program?.clock ?? this.scheduler,
       random: this.stream(host),

@@ -7,6 +7,11 @@ const clientLoan = 'core/node/requests/client-loan.ts';
 const slowThread = 'core/node/slow-sql-thread.test.ts';
 const rules = 'core/raft/read-leases.test.ts';
 const profiles = ['reads'];
+const ofClient = 'client/links/follower-confirmed-reads.ts';
+const ofReplica = 'core/node/reads/two-voters.ts';
+const confirmed = 'test/paths/confirmed-reads.long.test.ts';
+/** @type {[string, string, string]} */
+const anyTerm = ['common/voters/voter-links.ts', 'answer?.term === term', 'answer !== undefined'];
 
 /** @type {import('./catalogue.js').Mutant[]} */
 export const reads = [
@@ -14,13 +19,7 @@ export const reads = [
     name: 'reads-confirmed-by-a-voter-of-another-term',
     rule: 'M25',
     profiles,
-    patches: [
-      [
-        'core/node/reads/other-voter.ts',
-        'answer?.term === quorum.term &&',
-        'answer !== undefined &&',
-      ],
-    ],
+    patches: [anyTerm],
     fallback: ['core/node/reads/other-voter.test.ts', 'the answer of a voter in term'],
   },
   {
@@ -45,7 +44,7 @@ export const reads = [
     name: 'reads-confirmed-before-the-own-term-commits',
     rule: 'M25',
     profiles,
-    patches: [[leases, ' && raft.commit >= leadership.firstIndex;', ';']],
+    patches: [[leases, ' && raft.commit >= leadership.firstIndex;', ' && !!leadership;']],
     fallback: [rules, 'has committed nothing in its term'],
   },
   {
@@ -67,12 +66,94 @@ export const reads = [
     rule: 'M25',
     profiles,
     patches: [
+      ['core/node/reads/application-reads.ts', 'covers(proof, replicaAt(applied()))', 'index >= 0'],
+    ],
+  },
+  {
+    name: 'reads-client-ignores-the-follower',
+    rule: 'M38',
+    profiles,
+    patches: [
+      [ofClient, 'let isConfirmed = false;', 'let isConfirmed = true;'],
+      [ofClient, 'isConfirmed = follower !== undefined;', ''],
+    ],
+    fallback: [confirmed, 'a follower that is silent confirms nothing'],
+  },
+  {
+    name: 'reads-replica-ignores-the-follower',
+    rule: 'M38',
+    profiles,
+    patches: [
+      [ofReplica, 'follower === confirming && ofLeader.has(follower)', 'ofLeader.has(follower)'],
+    ],
+    fallback: [confirmed, 'a follower that is silent confirms nothing'],
+  },
+  {
+    name: 'reads-follower-confirms-in-any-term',
+    rule: 'M38',
+    patches: [anyTerm],
+    directed: [confirmed, 'no answer of an earlier term'],
+  },
+  {
+    name: 'reads-client-takes-a-round-of-any-term',
+    rule: 'M38',
+    patches: [
       [
-        'core/node/reads/application-reads.ts',
-        'covers(proof, replicaAt(this.#options.applied()))',
-        'index >= 0',
+        ofClient,
+        '(await link.leadership(call)).term === term',
+        '(await link.leadership(call)).term > 0',
       ],
     ],
+    directed: [confirmed, 'a round of a later term confirms no answer'],
+  },
+  {
+    name: 'reads-client-names-a-former-voter',
+    rule: 'M38',
+    patches: [
+      ['core/node/read-index.ts', 'followers.length > 0 && areVoters', 'voters.length > 0'],
+    ],
+    directed: [confirmed, 'a follower that has been replaced'],
+  },
+  {
+    name: 'reads-replica-names-a-former-voter',
+    rule: 'M38',
+    patches: [
+      [
+        'core/node/reads/read-lease.ts',
+        'if (quorum.partners.some(',
+        'if (quorum.isLeader || quorum.partners.some(',
+      ],
+    ],
+    directed: [confirmed, 'a follower that has been replaced'],
+  },
+  {
+    name: 'reads-confirmed-by-another-cluster',
+    rule: 'M38',
+    patches: [['core/node/reads/read-lease.ts', ' || this.#node.cluster.differs(cluster)', '']],
+    directed: [confirmed, 'a node of another cluster confirms nothing'],
+  },
+  {
+    name: 'reads-client-reports-an-unconfirmed-error',
+    rule: 'M38',
+    patches: [[ofClient, 'if (!(error instanceof QuorateError)) throw error;', 'throw error;']],
+    directed: [confirmed, 'an error of a deposed leader is not reported'],
+  },
+  {
+    name: 'reads-for-a-client-skip-what-is-not-published',
+    rule: 'M38',
+    profiles,
+    patches: [
+      ['core/node/read-index.ts', '{ term, index: raft.commit }', '{ term, index: logIndex(0) }'],
+    ],
+    fallback: [confirmed, 'a commit that the leader has not published yet'],
+  },
+  {
+    name: 'reads-leader-is-alone-beside-another-voter',
+    rule: 'M39',
+    patches: [
+      [leases, ' && raft.isOnlyVoter && ', ' && raft.configurations.voters.length < 3 && '],
+    ],
+    directed: [confirmed, 'once there is another voter'],
   },
   {
     name: 'reads-commit-passes-a-holder',

@@ -47,7 +47,6 @@ export const replicas = [
     name: 'replicas-confirm-reads-with-the-leader-alone',
     rule: 'M37',
     patches: [
-      ['core/node/reads/other-voter.ts', 'if (quorum?.isReplica && !wantsLease) return false;', ''],
       [
         'core/node/reads/read-lease.ts',
         'if (!wantsLease || this.#node',

@@ -9,6 +9,7 @@ import {
   type Connection,
   IdTable,
   type Logger,
+  logIndex,
   type Network,
   QuorateError,
   type Resolvers,
@@ -96,7 +97,10 @@ export async function startThreaded(
     freshness: freshness.buffer,
     hasVeto: veto !== undefined,
   };
-  const thread = new ConsensusThread(data, log, listener, veto);
+  const thread = new ConsensusThread(data, log, listener, veto, () =>
+    // The lock on the directory has ended with the thread, so another process may go on writing there (M39).
+    freshness.reads.setQuorum(undefined, logIndex(0)),
+  );
   const { sqlite, ...identity } = await thread.start();
   if (shared !== undefined) {
     share?.({
@@ -168,6 +172,7 @@ class ConsensusThread {
     log: LogSink,
     listener: (event: NodeEvent) => void,
     veto: BootstrapVeto | undefined,
+    onExit: () => void,
   ) {
     this.#logger = recordingLogger(log);
     this.#listener = listener;
@@ -184,7 +189,10 @@ class ConsensusThread {
       else this.#calls.take(message.request)?.reject(errorOf(message.error));
     });
     this.#worker.on('error', (error) => this.#died(error.message));
-    this.#worker.on('exit', (code) => this.#died(`the consensus thread exited with code ${code}`));
+    this.#worker.on('exit', (code) => {
+      onExit();
+      this.#died(`the consensus thread exited with code ${code}`);
+    });
   }
 
   async start(): Promise<ReturnType<ConsensusCalls['started']>> {

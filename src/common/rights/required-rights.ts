@@ -54,6 +54,7 @@ export const REQUIRED_RIGHTS = {
     scrub: 'administer',
     who: 'administer',
     confirm: 'administer',
+    leadership: 'administer',
     follow: 'administer',
     relayed: 'administer',
     recall: 'administer',

@@ -16,7 +16,18 @@ export function canConfirmWithPartner(raft: RaftState): boolean {
   const { configurations, leadership } = raft;
   if (configurations.voters.length !== 3 || raft.quarantined) return false;
   if (leadership === undefined) return raft.leader !== 0n;
-  return configurations.committed && raft.commit >= leadership.firstIndex;
+  return isEstablished(raft, leadership);
+}
+
+/** Whether this node is a majority by itself. No other can be elected before this one has appended a configuration (M39). */
+export function canConfirmAlone(raft: RaftState): boolean {
+  const { leadership } = raft;
+  return leadership !== undefined && raft.isOnlyVoter && isEstablished(raft, leadership);
+}
+
+/** Whether a leader's configuration and commit index are those of the cluster, for as long as nobody else is elected. */
+function isEstablished(raft: RaftState, leadership: Leadership): boolean {
+  return raft.configurations.committed && raft.commit >= leadership.firstIndex;
 }
 
 /** Returns the voters of which any one makes a majority with this node that includes the leader (M25). */

@@ -38,6 +38,7 @@ import type {
 import { FoundDirectory } from '../../../src/core/node/directory.ts';
 import { Node } from '../../../src/core/node/node.ts';
 import type { NodeOptions } from '../../../src/core/node/options.ts';
+import type { SharedReadState } from '../../../src/core/node/shared-reads/shared-read-state.ts';
 import { SlotArena } from '../../../src/core/pages/index.ts';
 import { Server, type ServerOptions } from '../../../src/core/server/index.ts';
 import { FakeMachine, FakeReader, FakeStore } from './fake-machine.ts';
@@ -75,6 +76,8 @@ export class Process {
   electionTimeoutMs = 100;
   raftLogFormat: NodeOptions['raftLogFormat'];
   replicaOf: NodeOptions['replicaOf'];
+  /** What the node publishes for the application's thread. Set it before the start. */
+  sharedReads: SharedReadState | undefined;
   /** Error of the wall clock. */
   wallOffsetMs = 0;
   /** With SQLite: the pages of the databases. */
@@ -206,6 +209,7 @@ export class Cluster {
           heartbeatMs: this.heartbeatMs,
           raftLogFormat: process.raftLogFormat,
           replicaOf: process.replicaOf,
+          sharedReads: process.sharedReads,
           promiseMs: this.promiseMs,
           snapshot: this.snapshot,
           limits: this.limits,

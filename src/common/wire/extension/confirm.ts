@@ -1,5 +1,5 @@
-import { flag, INDEX, INTEGER, TERM, U64, type Values } from '../message-table.ts';
-import { IDENTIFIER } from './value.ts';
+import { flag, INDEX, INTEGER, listOf, struct, TERM, U64, type Values } from '../message-table.ts';
+import { IDENTIFIER, STRING } from './value.ts';
 
 /** Asks another voter to confirm the reads that have begun, and perhaps to grant a read lease. */
 export const CONFIRM_REQUEST = {
@@ -20,3 +20,22 @@ export const CONFIRM_RESPONSE = {
   promiseMs: INTEGER,
 };
 export type ConfirmResponse = Values<typeof CONFIRM_RESPONSE>;
+
+const VOTER_FIELDS = { id: U64, address: STRING };
+export const VOTER = struct(VOTER_FIELDS);
+export type Voter = Values<typeof VOTER_FIELDS>;
+
+/** What a leader says of itself after a read round. */
+export const LEADERSHIP_RESPONSE = {
+  /** The term of that round. */
+  term: TERM,
+  cluster: IDENTIFIER,
+  /** The voters of which any one makes a majority with the leader; none unless there are exactly three voters. */
+  followers: listOf(VOTER),
+};
+export type LeadershipResponse = Values<typeof LEADERSHIP_RESPONSE>;
+
+const CONFIRMED_BY_FIELDS = { term: TERM, followers: listOf(U64) };
+export const CONFIRMED_BY = struct(CONFIRMED_BY_FIELDS);
+/** A client's promise to use the answer to a read only once one of these followers has confirmed the term (M38). */
+export type ConfirmedBy = Values<typeof CONFIRMED_BY_FIELDS>;

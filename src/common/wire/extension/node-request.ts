@@ -1,5 +1,6 @@
 import type { LockReason, LogIndex } from '../../base/index.ts';
 import type { ChangesEnd, TransactionChanges } from './changes.ts';
+import type { ConfirmedBy } from './confirm.ts';
 import type { DraftWork, ReplayWork } from './draft-work.ts';
 import type { RestoreStep } from './restore-step.ts';
 import type { StatementBatch } from './statement-batch.ts';
@@ -66,6 +67,8 @@ export interface NodeRequest {
   readonly work: Work | ChangesWork;
   readonly format: RowFormat;
   readonly consistency: Consistency;
+  /** For a 'linearizable' read whose client asks a follower itself, so that the leader needs no round. */
+  readonly confirmedBy?: ConfirmedBy | undefined;
   /** Log index to apply before serving the request; 0 = none. It may be in the future, except in a 'session' read. */
   readonly minimumIndex: LogIndex;
   /** For consistency 'local': refuse the read if the node lags the leader by more; undefined = no limit. */

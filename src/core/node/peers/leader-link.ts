@@ -5,12 +5,12 @@ import {
   EXTENSION_RESPONSE,
   EXTENSION_VERSION,
   encodeExtensionRequest,
+  startProtocol,
   type WireMessage,
 } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { LeaderHint } from '../contract.ts';
 import type { ProofCallback } from '../read-rounds.ts';
-import { startProtocol } from './probe.ts';
 
 /**
  * Fetches read indexes from the leader over one connection (docs/spec/protocol-extension.md, Read index). One request

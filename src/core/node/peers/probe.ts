@@ -13,16 +13,12 @@ import {
   EXTENSION_RESPONSE,
   EXTENSION_VERSION,
   encodeExtensionRequest,
-  HANDSHAKE,
-  MessageReader,
+  startProtocol,
   type WhoRequest,
   type WhoResponse,
   type WireMessage,
 } from '../../../common/wire/index.ts';
 import type { NodeContext } from '../context.ts';
-
-/** Size limit for an answer. A node's description of itself is small, however many members there are. */
-const ANSWER_BYTES = 1024 * 1024;
 
 /** The node to ask, and the time limits for connecting and for the answer, in ms. */
 export interface ProbeTarget {
@@ -37,30 +33,6 @@ export function probeTarget({ options, timers }: NodeContext, address: string): 
   const { network, clock } = options;
   const { electionTimeoutMs } = timers;
   return { network, clock, address, dialMs: electionTimeoutMs, answerMs: electionTimeoutMs };
-}
-
-/**
- * Starts the client protocol on a connection, sends `requests`, and passes the answers to `read`. Calls `ended` when
- * the connection has closed. A malformed answer, or an exception from `read`, closes the connection.
- */
-export function startProtocol(
-  connection: Connection,
-  requests: readonly Uint8Array[],
-  read: (message: WireMessage) => void,
-  ended: () => void,
-): void {
-  const reader = new MessageReader(ANSWER_BYTES);
-  const data = (bytes: Uint8Array): void => {
-    try {
-      reader.push(bytes);
-      for (let message = reader.next(); message !== undefined; message = reader.next())
-        read(message);
-    } catch {
-      connection.destroy();
-    }
-  };
-  connection.start({ data, close: ended });
-  connection.writeAll([HANDSHAKE, ...requests]);
 }
 
 /**

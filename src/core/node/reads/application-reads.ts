@@ -1,11 +1,19 @@
 import { type LogIndex, logIndex, type Timer } from '../../../common/base/index.ts';
 import { covers, NO_TERM, type Proof, type VersionRead } from '../../../common/paths/index.ts';
+import { LATE_MS, type LinkPlatform, type VoterCallback } from '../../../common/voters/index.ts';
 import type { ShortRead } from '../../machine/index.ts';
 import type { ReadQuestion } from '../contract.ts';
 import type { ReadIndexCallback } from '../read-rounds.ts';
+import { isAlone } from '../shared-reads/read-quorum.ts';
 import type { SharedReadState } from '../shared-reads/shared-read-state.ts';
 import { OtherVoter } from './other-voter.ts';
-import { LATE_MS, type LinkPlatform } from './voter-link.ts';
+import { TwoVoters } from './two-voters.ts';
+
+/**
+ * An only voter confirms no read by itself once its consensus thread has stood still for this long, in ms. That thread
+ * renews the claim on the data directory, which another host may take over after a longer silence (M39).
+ */
+const HUNG_MS = 1_000;
 
 export interface ApplicationReadsOptions extends LinkPlatform {
   readonly shared: SharedReadState;
@@ -23,12 +31,13 @@ interface Waiting {
 }
 
 /**
- * Confirms the reads of an application on its own thread: by the node's read lease, or by asking one other voter. The
- * consensus thread does it whenever neither is possible, or the voter is late.
+ * Confirms the reads of an application on its own thread: by the node's read lease, or by asking as many voters as it
+ * lacks for a majority. The consensus thread does it whenever neither is possible, or a voter is late.
  */
 export class ApplicationReads {
   readonly #options: ApplicationReadsOptions;
   readonly #voter: OtherVoter;
+  readonly #twoVoters: TwoVoters;
   readonly #waiting = new Set<Waiting>();
   /** One timer serves all waiting reads, since most are answered in less time than it takes to set and cancel one. */
   #timer: Timer | undefined;
@@ -36,13 +45,14 @@ export class ApplicationReads {
   constructor(options: ApplicationReadsOptions) {
     this.#options = options;
     this.#voter = new OtherVoter(options, options.shared);
+    this.#twoVoters = new TwoVoters(options);
   }
 
   leased<T>(database: string, read: () => ShortRead<T> | undefined): LeasedRead<T> {
     return readUnderLease(this.#options.shared, this.#options.applied, database, read);
   }
 
-  /** Calls `done` with a read index that a majority has confirmed (M25), once it is applied here; undefined = none. */
+  /** Calls `done` with a read index that a majority has confirmed (M25, M38), once it is applied here; undefined = none. */
   confirm(level: 'linearizable' | 'lease', done: ReadIndexCallback): void {
     const { shared, clock, ask } = this.#options;
     const leased = level === 'lease' ? this.#leasedIndex() : undefined;
@@ -52,6 +62,11 @@ export class ApplicationReads {
     }
     // A leader's commit index is read now: later entries need not be seen, so the reads need not wait for them.
     const { quorum, index: ownCommit } = shared.read();
+    // A read at the level `lease` still asks for a round, which gives the following ones a lease.
+    if (quorum && isAlone(quorum) && level === 'linearizable' && shared.hasStepped(HUNG_MS)) {
+      this.#whenApplied({ term: quorum.term, index: ownCommit }, done);
+      return;
+    }
     let isDone = false;
     const finish: ReadIndexCallback = (index) => {
       if (isDone) return;
@@ -65,21 +80,27 @@ export class ApplicationReads {
       },
     };
     this.#waiting.add(waiting);
-    const isAsked = this.#voter.ask(quorum, false, (answer) => {
+    const answered: VoterCallback = (answer) => {
       if (answer === undefined || quorum === undefined) waiting.fallBack();
       else if (!isDone) {
         this.#waiting.delete(waiting);
         const index = quorum.isLeader ? ownCommit : answer.commit;
-        const proof: Proof = { term: quorum.term, index };
-        if (covers(proof, replicaAt(this.#options.applied()))) finish(index);
-        else
-          ask({ ...proof, voters: [] }, (reached) =>
-            finish(reached === undefined ? undefined : index),
-          );
+        this.#whenApplied({ term: quorum.term, index }, finish);
       }
-    });
+    };
+    const isAsked = quorum?.isReplica
+      ? this.#twoVoters.ask(quorum, answered)
+      : this.#voter.ask(quorum, false, answered);
     if (isAsked) this.#timer ??= clock.after(LATE_MS, this.#onTimer);
     else waiting.fallBack();
+  }
+
+  #whenApplied(proof: Proof, done: ReadIndexCallback): void {
+    const { applied, ask } = this.#options;
+    const { index } = proof;
+    if (covers(proof, replicaAt(applied()))) done(index);
+    else
+      ask({ ...proof, voters: [] }, (reached) => done(reached === undefined ? undefined : index));
   }
 
   /** Returns the index that reads under the node's lease must see, if there is a lease and that index is applied (M26). */
@@ -93,6 +114,7 @@ export class ApplicationReads {
   close(): void {
     this.#timer?.cancel();
     this.#voter.close();
+    this.#twoVoters.close();
   }
 
   readonly #onTimer = (): void => {

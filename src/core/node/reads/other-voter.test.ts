@@ -1,8 +1,8 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { logIndex, term } from '../../../common/base/index.ts';
+import { type LinkPlatform, VoterLink } from '../../../common/voters/voter-link.ts';
 import { SharedReadState } from '../shared-reads/shared-read-state.ts';
 import { OtherVoter } from './other-voter.ts';
-import { type LinkPlatform, VoterLink } from './voter-link.ts';
 
 const clock = { now: () => 0, wallMs: () => 0 };
 
@@ -22,7 +22,15 @@ test.each([
   const shared = new SharedReadState(clock);
   const partners = [{ id: 2n, address: '10.0.0.2:9000' }];
   shared.setQuorum(
-    { term: term(5), id: 1n, cluster: '', isLeader: true, isReplica: false, partners },
+    {
+      term: term(5),
+      id: 1n,
+      cluster: '',
+      isLeader: true,
+      isReplica: false,
+      partners,
+      followers: [],
+    },
     logIndex(9),
   );
   const answered = vi.fn();

@@ -1,6 +1,14 @@
-import { logIndex, type NodeId, pause, type Timer, term } from '../../../common/base/index.ts';
+import {
+  logIndex,
+  type NodeId,
+  pause,
+  type Term,
+  type Timer,
+  term,
+} from '../../../common/base/index.ts';
 import type { Proof } from '../../../common/paths/index.ts';
-import type { ConfirmRequest, ConfirmResponse } from '../../../common/wire/index.ts';
+import type { ConfirmRequest, ConfirmResponse, Voter } from '../../../common/wire/index.ts';
+import { isAlone } from '../shared-reads/read-quorum.ts';
 import { SharedReadState } from '../shared-reads/shared-read-state.ts';
 import { OtherVoter } from './other-voter.ts';
 import { type ReadStateNode, ReadStateWriter } from './read-state-writer.ts';
@@ -78,7 +86,13 @@ export class ReadLease {
     this.#node.counters.leasedReads += this.#shared.takeLeasedReads();
   }
 
-  /** Answers another voter or a replica at once. */
+  /** Returns the voters of which any one makes a majority with this node, if it leads in this term (M25). */
+  followersIn(term: Term): readonly Voter[] {
+    const { quorum } = this.#shared.read();
+    return quorum?.isLeader && quorum.term === term ? quorum.partners : [];
+  }
+
+  /** Answers at once: another voter, somebody who asks in its name (M38), or a replica that wants a lease. */
   answer({ asker, voter, cluster, wantsLease }: ConfirmRequest): ConfirmResponse {
     const { raft, consensus, options } = this.#node;
     if (voter !== raft.id || this.#node.cluster.differs(cluster)) return REFUSAL;
@@ -143,7 +157,7 @@ export class ReadLease {
     }
     if (askedAt - this.#waitingSince >= DENIED_MS) this.deniedAt = askedAt;
     const { quorum } = this.#shared.read();
-    this.#renewAfter(quorum === undefined ? KEEP_MS / 4 : RETRY_MS);
+    this.#renewAfter(quorum === undefined || isAlone(quorum) ? KEEP_MS / 4 : RETRY_MS);
     if (quorum?.isLeader === false) this.#awaitedUntil = askedAt + PROMISE_MS;
     this.#voter.ask(quorum, true, (answer) => {
       if (answer === undefined || answer.promiseMs === 0 || this.#timer === undefined) return;

@@ -35,6 +35,7 @@ export class ReadStateWriter {
   #leader: NodeId = 0n;
   #configuration: Configuration | undefined;
   #canConfirmWithPartner = false;
+  #canConfirmAlone = false;
   #cluster = '';
   /** False if a member may be a C node, which votes immediately after a restart and so breaks a lease (M7). */
   #mayLease = false;
@@ -55,8 +56,10 @@ export class ReadStateWriter {
       raft.leader === this.#leader &&
       raft.configurations.current === this.#configuration &&
       raft.canConfirmWithPartner === this.#canConfirmWithPartner &&
+      raft.canConfirmAlone === this.#canConfirmAlone &&
       cluster.name === this.#cluster;
     if (!isSame) this.reset();
+    if (this.#canConfirmAlone) this.#shared.recordStep();
     const until = isRead && this.#mayLease ? raft.leasedUntil : NEVER;
     // The index comes first, so that a new lease is never seen with an old index.
     if (raft.role === 'leader' || until !== NEVER) this.#advance(raft.leasedIndex);
@@ -72,6 +75,7 @@ export class ReadStateWriter {
     this.#leader = raft.leader;
     this.#configuration = raft.configurations.current;
     this.#canConfirmWithPartner = raft.canConfirmWithPartner;
+    this.#canConfirmAlone = raft.canConfirmAlone;
     this.#cluster = cluster.name;
     this.#mayLease = !stopping && (raft.role !== 'leader' || otherMembers.allQuorate);
     this.#index = raft.leasedIndex;
@@ -93,8 +97,14 @@ export class ReadStateWriter {
     const isKnown = isLeader
       ? otherMembers.allCan(READ_LEASES)
       : otherMembers.can(raft.leader, READ_LEASES);
-    if (stopping || partners.length === 0 || !isKnown) return undefined;
-    return { term, id, cluster: cluster.name, isLeader, isReplica, partners };
+    const hasMajority = raft.canConfirmAlone || (partners.length > 0 && isKnown);
+    if (stopping || !hasMajority) return undefined;
+    const followers = isReplica
+      ? configurations.current.members.filter(
+          ({ id, role }) => role === 'voter' && id !== raft.leader,
+        )
+      : [];
+    return { term, id, cluster: cluster.name, isLeader, isReplica, partners, followers };
   }
 
   /** Publishes a new index. The pages of the new entries are listed only while a lease is published. */

@@ -94,10 +94,16 @@ function runUnder(proof: Proof, read: WaitingRead): void {
 
 /**
  * Runs a read on the leader while a quorum confirms the leadership, and holds back the answer until then. A short read
- * runs after the confirmation instead, so that its answer can be sent at once.
+ * runs after the confirmation instead, so that its answer can be sent at once. There is no round if the client asks a
+ * follower itself (M38).
  */
-function awaitRound({ epochs, raft }: RequestNode, read: WaitingRead): void {
-  const { work, format } = read.request;
+function awaitRound({ epochs, raft, reads }: RequestNode, read: WaitingRead): void {
+  const { work, format, confirmedBy } = read.request;
+  const confirmed = confirmedBy && reads.confirmedByClient(confirmedBy);
+  if (confirmed !== undefined) {
+    runUnder(confirmed, read);
+    return;
+  }
   const isPrepare = work.action === 'describe' && format === 'dqlite';
   if (!epochs.isActive || (read.isShort && !isPrepare)) {
     read.askRound((proof) => runUnder(proof, read));

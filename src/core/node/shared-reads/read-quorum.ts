@@ -4,11 +4,11 @@ import {
   flag,
   IDENTIFIER,
   listOf,
-  STRING,
   struct,
   TERM,
   U64,
   type Values,
+  VOTER,
 } from '../../../common/wire/index.ts';
 
 const FIELDS = {
@@ -16,16 +16,23 @@ const FIELDS = {
   id: U64,
   cluster: IDENTIFIER,
   isLeader: flag(8),
-  /** A replica makes no majority with the leader, and may only ask it for a lease (M37). */
+  /** A replica makes no majority with the leader. It may ask that for a lease (M37), or ask a follower as well (M38). */
   isReplica: flag(8),
-  /** The leader, or on the leader the two other voters. */
-  partners: listOf(struct({ id: U64, address: STRING })),
+  /** The leader, or on the leader the two other voters. An only voter has none. */
+  partners: listOf(VOTER),
+  /** On a replica, the two voters that follow the leader. */
+  followers: listOf(VOTER),
 };
 
-/** A voter of three, and the voters of which any one makes a majority with it that includes the leader (M25). */
+/** A node, and the voters of which any one makes a majority with it that includes the leader (M25). */
 export type ReadQuorum = Values<typeof FIELDS>;
 
-/** Space for an encoded quorum. Two addresses of the greatest length take little more than half of it. */
+/** Whether the node is the only voter, and so a majority by itself (M39). */
+export function isAlone({ partners }: ReadQuorum): boolean {
+  return partners.length === 0;
+}
+
+/** Space for an encoded quorum. Three addresses of the greatest length fit into it. */
 export const QUORUM_BYTES = 1024;
 
 const QUORUM = struct(FIELDS);

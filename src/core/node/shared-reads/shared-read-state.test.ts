@@ -10,6 +10,7 @@ const QUORUM: ReadQuorum = {
   cluster: 'ab'.repeat(16),
   isLeader: true,
   isReplica: false,
+  followers: [],
   partners: [
     { id: 2n, address: 'b'.repeat(255) },
     { id: 3n, address: 'c'.repeat(255) },

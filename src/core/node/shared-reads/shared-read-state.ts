@@ -14,6 +14,8 @@ const INDEX = 2;
 const LISTED_AFTER = 4;
 const UNTIL = 6;
 const WALL_UNTIL = 8;
+/** The low 32 bits of a time in ms. */
+const STEPPED_AT = 10;
 /** The application's thread writes these two words, so they have a cache line of their own. */
 const WANTED = 16;
 const LEASED_READS = 17;
@@ -105,6 +107,11 @@ export class SharedReadState {
     Atomics.add(words, SEQUENCE, 1);
   }
 
+  /** Shows that the consensus thread is running. */
+  recordStep(): void {
+    Atomics.store(this.#words, STEPPED_AT, this.#clock.now() | 0);
+  }
+
   /** Records the pages that a log entry changes. Call this before `setIndex` covers the entry. */
   listPages(index: LogIndex, database: string, pages: Uint32Array): void {
     const start = hashOf(database);
@@ -156,6 +163,12 @@ export class SharedReadState {
 
   #loadQuorum(): Uint8Array {
     return Uint8Array.from({ length: QUORUM_BYTES }, (_, i) => Atomics.load(this.#quorumBytes, i));
+  }
+
+  /** Whether `recordStep` was called within this time. */
+  hasStepped(withinMs: number): boolean {
+    const steppedAt = Atomics.load(this.#words, STEPPED_AT);
+    return (this.#clock.now() - steppedAt) >>> 0 < withinMs;
   }
 
   /** Asks the consensus thread to get the read lease, or to keep it. */

@@ -6,10 +6,10 @@ import { visibleActivity } from './visible.ts';
 
 export type SlowQuestion = Extract<
   ReceivedRequest,
-  { readonly type: 'read-index' | 'scrub' | 'digest' | 'activity' | 'terminate' }
+  { readonly type: 'read-index' | 'leadership' | 'scrub' | 'digest' | 'activity' | 'terminate' }
 >;
 
-/** Time limit in ms for a `read-index` request that has no deadline of its own. */
+/** Time limit in ms for a read round whose request has no deadline of its own. */
 const READ_INDEX_MS = 10_000;
 
 /** Answers a request without SQL that has to wait for the node. */
@@ -28,6 +28,8 @@ export async function answerSlowly(
         request,
         index: await services.readIndex(question.deadlineMs || READ_INDEX_MS),
       };
+    case 'leadership':
+      return { type, request, ...(await services.leadership(READ_INDEX_MS)) };
     case 'scrub':
       return { type, request, obstacle: await services.scrub(question.index) };
     case 'activity': {

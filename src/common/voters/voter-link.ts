@@ -1,10 +1,4 @@
-import {
-  type Clock,
-  type Connection,
-  hangUp,
-  type Network,
-  type NodeId,
-} from '../../../common/base/index.ts';
+import { type Clock, type Connection, hangUp, type Network, type NodeId } from '../base/index.ts';
 import {
   type ConfirmRequest,
   type ConfirmResponse,
@@ -12,16 +6,15 @@ import {
   EXTENSION_RESPONSE,
   EXTENSION_VERSION,
   encodeExtensionRequest,
+  startProtocol,
+  type Voter,
   type WireMessage,
-} from '../../../common/wire/index.ts';
-import { startProtocol } from '../peers/probe.ts';
+} from '../wire/index.ts';
 
-/** A voter that has not answered for this long, in ms, gets no further questions until it has. */
+/** A voter whose answer is overdue by this much, in ms, gets no further questions until it has answered. */
 export const LATE_MS = 15;
 /** Time limit for opening a connection. One that stays silent for as long is replaced: it may be half-open. */
 const SILENT_MS = 2_000;
-/** Minimum time between two attempts to connect. */
-const REDIAL_MS = 250;
 
 export interface LinkPlatform {
   readonly network: Pick<Network, 'dial'>;
@@ -42,16 +35,22 @@ export class VoterLink {
   readonly id: NodeId;
   readonly address: string;
   readonly #platform: LinkPlatform;
+  readonly #redialMs: number;
+  readonly #closing = new AbortController();
   #connection: Connection | undefined;
   #isGreeted = false;
+  #connectedAt = 0;
+  /** The shortest time that an answer has taken on this connection. */
+  #roundTripMs = 0;
   #isDialling = false;
   #dialledAt = Number.NEGATIVE_INFINITY;
-  #isClosed = false;
   #request = 0;
   readonly #pending: Pending[] = [];
 
-  constructor(platform: LinkPlatform, id: NodeId, address: string) {
+  /** `redialMs` is the minimum time between two attempts to connect. */
+  constructor(platform: LinkPlatform, { id, address }: Voter, redialMs: number) {
     this.#platform = platform;
+    this.#redialMs = redialMs;
     this.id = id;
     this.address = address;
   }
@@ -62,7 +61,7 @@ export class VoterLink {
     const silentSince = this.#isGreeted ? (this.#pending[0]?.askedAt ?? now) : this.#dialledAt;
     if (connection === undefined) void this.#dial(now);
     else if (now - silentSince > SILENT_MS) this.#drop(connection);
-    else if (this.#isGreeted && now - silentSince < LATE_MS) {
+    else if (this.#isGreeted && now - silentSince < this.#roundTripMs + LATE_MS) {
       const request = ++this.#request;
       const { asker, cluster, wantsLease } = question;
       this.#pending.push({ request, askedAt: now, answered });
@@ -76,23 +75,25 @@ export class VoterLink {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.#closing.abort();
     if (this.#connection !== undefined) this.#drop(this.#connection);
   }
 
   async #dial(now: number): Promise<void> {
-    if (this.#isClosed || this.#isDialling || now - this.#dialledAt < REDIAL_MS) return;
+    const { signal } = this.#closing;
+    if (signal.aborted || this.#isDialling || now - this.#dialledAt < this.#redialMs) return;
     this.#dialledAt = now;
     this.#isDialling = true;
-    const { network } = this.#platform;
-    const connection = await network.dial(this.address, SILENT_MS).catch(() => undefined);
+    const { network, clock } = this.#platform;
+    const connection = await network.dial(this.address, SILENT_MS, signal).catch(() => undefined);
     this.#isDialling = false;
     if (connection === undefined) return;
-    if (this.#isClosed) {
+    if (signal.aborted) {
       hangUp(connection);
       return;
     }
     this.#connection = connection;
+    this.#connectedAt = clock.now();
     const hello = encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION });
     const read = (message: WireMessage): void => {
       if (this.#connection === connection) this.#read(connection, message);
@@ -101,14 +102,22 @@ export class VoterLink {
   }
 
   #read(connection: Connection, { type, body }: WireMessage): void {
-    if (type === EXTENSION_RESPONSE.hello) this.#isGreeted = true;
-    else if (type !== EXTENSION_RESPONSE.leader) {
+    const now = this.#platform.clock.now();
+    if (type === EXTENSION_RESPONSE.hello) {
+      this.#isGreeted = true;
+      this.#roundTripMs = now - this.#connectedAt;
+    } else if (type !== EXTENSION_RESPONSE.leader) {
+      const response =
+        type === EXTENSION_RESPONSE.confirm ? decodeExtensionResponse(type, body) : undefined;
+      const next = this.#pending.at(0);
       // Anything but the next answer comes from a node that stops, or that does not know the request.
-      const response = type === EXTENSION_RESPONSE.confirm && decodeExtensionResponse(type, body);
-      const isNext =
-        response && response.type === 'confirm' && response.request === this.#pending[0]?.request;
-      if (isNext) this.#pending.shift()?.answered(response);
-      else this.#drop(connection);
+      if (response?.type !== 'confirm' || response.request !== next?.request) {
+        this.#drop(connection);
+        return;
+      }
+      this.#pending.shift();
+      this.#roundTripMs = Math.min(this.#roundTripMs, now - next.askedAt);
+      next.answered(response);
     }
   }
 

@@ -1,0 +1,156 @@
+import {
+  type Deadlines,
+  QuorateError,
+  type Timer,
+  withResolvers,
+} from '../../common/base/index.ts';
+import { ConfirmingFollowers, LATE_MS, type LinkPlatform } from '../../common/voters/index.ts';
+import type { LeadershipResponse } from '../../common/wire/index.ts';
+import { Call } from '../call.ts';
+import { ExtensionLink } from './extension-link.ts';
+import type { LeaderTracker } from './leader-tracker.ts';
+import type { Endpoint, RunRequest, RunResponse } from './link.ts';
+
+/** With more reads than this in flight, further ones share the leader's rounds, which takes fewer messages. */
+const READS_AT_ONCE = 3;
+/** The followers are tried only after this many reads, so that a short script opens no further connections. */
+const READS_BEFORE_TRIAL = 4;
+/** The connections to the followers are closed if there was no read between two checks, which are this far apart. */
+const IDLE_MS = 30_000;
+/** Longer than the leader's own limit for a round. */
+const TRIAL_MS = 15_000;
+
+/** What the leader has said in the last trial, and how long its round took. */
+interface Leadership extends LeadershipResponse {
+  readonly roundMs: number;
+}
+
+/**
+ * Runs the linearizable reads of a remote client in one round trip. The leader answers from its commit index without a
+ * round, while the client asks a follower whether it is still in the leader's term. Until that is confirmed, the caller
+ * sees neither rows nor an error (M38).
+ */
+export class FollowerConfirmedReads {
+  readonly #tracker: LeaderTracker;
+  readonly #deadlines: Deadlines;
+  readonly #followers: ConfirmingFollowers;
+  /** The connection to the leader. Only reads on this very connection may use `#leadership`. */
+  #link: ExtensionLink | undefined;
+  #leadership: Leadership | undefined;
+  /** Number of reads on that connection so far. */
+  #reads = 0;
+  #inFlight = 0;
+  #idleTimer: Timer | undefined;
+
+  constructor(tracker: LeaderTracker, deadlines: Deadlines, network: LinkPlatform['network']) {
+    this.#tracker = tracker;
+    this.#deadlines = deadlines;
+    this.#followers = new ConfirmingFollowers({ network, clock: deadlines.clock });
+  }
+
+  /** Runs any request at `place`. */
+  run(place: Endpoint, run: RunRequest, call: Call): Promise<RunResponse> {
+    const isLeader = place === this.#tracker.leading && place instanceof ExtensionLink;
+    const isOffered = isLeader && place.takesConfirmedReads && place.relay === undefined;
+    return isOffered && suits(run) ? this.#read(place, run, call) : place.run(run, call);
+  }
+
+  async #read(link: ExtensionLink, run: RunRequest, call: Call): Promise<RunResponse> {
+    if (link !== this.#link) this.#turnTo(link);
+    this.#reads++;
+    const leadership = this.#inFlight < READS_AT_ONCE ? this.#reliableLeadership(link) : undefined;
+    this.#inFlight++;
+    try {
+      const response = leadership && (await this.#readConfirmed(link, leadership, run, call));
+      return response ?? (await link.run(run, call));
+    } finally {
+      this.#inFlight--;
+    }
+  }
+
+  /** Returns undefined if the read must be sent as an ordinary one: no follower can be asked, or the term has changed. */
+  async #readConfirmed(
+    link: ExtensionLink,
+    leadership: Leadership,
+    run: RunRequest,
+    call: Call,
+  ): Promise<RunResponse | undefined> {
+    const { term, roundMs } = leadership;
+    const { clock } = this.#deadlines;
+    const dueAt = clock.now() + roundMs;
+    const answered = withResolvers<void>();
+    let isConfirmed = false;
+    const followers = this.#followers.ask(link.nodeId, leadership, (follower) => {
+      isConfirmed = follower !== undefined;
+      answered.resolve();
+    });
+    if (followers.length === 0) return undefined;
+    const answer = link.run({ ...run, confirmedBy: { term, followers } }, call);
+    await answer.catch((error: unknown) => {
+      // An error such as "no such table" may be as stale as a row.
+      if (!(error instanceof QuorateError)) throw error;
+    });
+    if (!isConfirmed)
+      await call.sleep(Math.max(0, dueAt - clock.now()) + LATE_MS, answered.promise);
+    if (isConfirmed) {
+      this.#followers.resetPause();
+      return await answer;
+    }
+    this.#followers.suspend();
+    // A round in the same term confirms the answer just as well, so the query need not run twice.
+    return (await link.leadership(call)).term === term ? await answer : undefined;
+  }
+
+  /** Returns undefined unless reads should ask the followers. Begins a trial if one is due. */
+  #reliableLeadership(link: ExtensionLink): Leadership | undefined {
+    if (this.#followers.areReliable && this.#leadership !== undefined) return this.#leadership;
+    if (this.#reads > READS_BEFORE_TRIAL && this.#followers.beginTrial()) void this.#try(link);
+    return undefined;
+  }
+
+  /** Learns the term and the followers. They pass the trial if one of them answers sooner than the leader's round did. */
+  async #try(link: ExtensionLink): Promise<void> {
+    const { clock } = this.#deadlines;
+    const call = new Call(this.#deadlines, TRIAL_MS);
+    const beganAt = clock.now();
+    // The reads report whatever is wrong with the leader.
+    const answer = await link.leadership(call).catch(() => undefined);
+    call.finish();
+    if (answer === undefined || link !== this.#link) return;
+    const askedAt = clock.now();
+    const roundMs = askedAt - beganAt;
+    this.#leadership = { ...answer, roundMs };
+    this.#followers.ask(link.nodeId, answer, (follower) => {
+      if (follower !== undefined && clock.now() - askedAt <= roundMs) this.#followers.passedTrial();
+    });
+  }
+
+  #turnTo(link: ExtensionLink | undefined): void {
+    this.#link = link;
+    this.#leadership = undefined;
+    this.#reads = 0;
+    this.#followers.forget();
+    this.#idleTimer?.cancel();
+    if (link !== undefined) this.#watchIdleness();
+  }
+
+  #watchIdleness(): void {
+    const before = this.#reads;
+    this.#idleTimer = this.#deadlines.clock.after(IDLE_MS, () => {
+      if (this.#reads === before) this.#turnTo(undefined);
+      else this.#watchIdleness();
+    });
+    this.#idleTimer.unref?.();
+  }
+
+  close(): void {
+    this.#turnTo(undefined);
+    this.#followers.close();
+  }
+}
+
+/** Whether the request is a linearizable read of which the caller sees nothing before its end. */
+function suits({ write, consistency, kind, inTransaction, repeatable }: RunRequest): boolean {
+  if (write || consistency !== 'linearizable' || inTransaction) return false;
+  return (kind === 'statement' || kind === 'batch') && repeatable === undefined;
+}

@@ -1,0 +1,3 @@
+export { ConfirmingFollowers } from './confirming-followers.ts';
+export { LATE_MS, type LinkPlatform, type VoterCallback } from './voter-link.ts';
+export { VoterLinks } from './voter-links.ts';
