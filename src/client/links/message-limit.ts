@@ -1,0 +1,11 @@
+import { limitNamed, type Outcome, QuorateError } from '../../common/base/index.ts';
+
+/** Throws MESSAGE_TOO_LARGE above the server's limit: sending would end the connection, and all requests on it. */
+export function checkSize(message: Uint8Array, limitBytes: number, outcome?: Outcome): Uint8Array {
+  if (message.length <= limitBytes) return message;
+  throw new QuorateError(
+    'MESSAGE_TOO_LARGE',
+    `the SQL and its parameters take ${message.length} bytes, which exceeds the limit of ${limitBytes} bytes for one request (${limitNamed('clientMessageBytes')}); nothing was sent: split the request into smaller ones`,
+    { outcome },
+  );
+}
