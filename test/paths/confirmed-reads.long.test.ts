@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { withoutFeatures } from '../../proof/sim/twins/like-older.ts';
 import { TAKES_CONFIRMED_READS } from '../../src/common/wire/index.ts';
-import { APP, type Reader, ReadingCluster } from '../support/node/reading-cluster.ts';
+import { APP, REPLICA, type Reader, ReadingCluster } from '../support/node/reading-cluster.ts';
 
 const ROUND_TRIP_MS = 100;
 const FOLLOWERS = [2n, 3n];
@@ -141,13 +141,16 @@ describe.each(READERS)('%s', (_name, start, byTheLeader) => {
     cluster.block(APP, 3n);
     await expectNoRounds(cluster, reader);
     cluster.silence(2n);
-    cluster.silence(9n);
+    // A replica asks the former voter only until it gets the leader's log.
+    const mendReplica = cluster.silence(REPLICA);
     await cluster.addVoter(4n);
     await cluster.until(cluster.node(1n).remove(2n));
     await cluster.run(500);
-    cluster.silence(1n);
+    for (const id of [3n, 4n]) cluster.block(cluster.address(1n), id);
     await cluster.writeOnSuccessor([3n, 4n]);
-    expect(await cluster.resultOf(reader.read())).not.toBe(0);
+    const read = reader.read();
+    mendReplica();
+    expect(await cluster.resultOf(read)).not.toBe(0);
   });
 
   test('M38: a node of another cluster confirms nothing, though it has the same ids and term', async () => {
