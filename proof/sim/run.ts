@@ -17,6 +17,7 @@ import { OldDisks } from './world/old-disks.ts';
 import type { ReplicaCounts } from './world/replicas/replicas.ts';
 import { checkReplicasSettle } from './world/replicas/settled.ts';
 import { SecondCluster } from './world/second-cluster.ts';
+import { runSteadyClients } from './world/steady-clients.ts';
 import { crossedThresholds, setThresholds } from './world/thresholds.ts';
 import { BeyondAtlas } from './world/too-many-faults.ts';
 import { DATABASE, type Platform, streamOf, World } from './world/world.ts';
@@ -183,6 +184,10 @@ class Run {
       clients.map(({ client }) => client),
     );
     faults.start();
+    if (profile.only === 'gauges' && profile.relays !== undefined)
+      runSteadyClients(world, () => this.#areFaultsOver).catch((error: unknown) =>
+        world.fail(error),
+      );
     world.replicas.beginFaults();
     world.relayFaults.begin();
     this.#options.sabotage?.(world, world.mix.history).catch((error: unknown) => world.fail(error));

@@ -65,7 +65,7 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
 }
 
 function watchedSink(request: NodeRequest, sink: AnswerSink, arrives: Arrival): AnswerSink {
-  // A deposed leader may answer a read that its client has to confirm (M38). The workloads check what the client returns.
+  // A deposed leader may answer a read that its client has to confirm (M38). What the client returns is checked.
   if (request.work.action === 'describe' || request.confirmedBy !== undefined) return sink;
   const leaves = arrives(request.database);
   return {

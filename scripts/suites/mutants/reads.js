@@ -7,6 +7,8 @@ const clientLoan = 'core/node/requests/client-loan.ts';
 const slowThread = 'core/node/slow-sql-thread.test.ts';
 const rules = 'core/raft/read-leases.test.ts';
 const profiles = ['reads'];
+/** This profile keeps a deposed leader answering for long enough. */
+const deposing = ['slow-statements'];
 const ofClient = 'client/links/follower-confirmed-reads.ts';
 const ofReplica = 'core/node/reads/two-voters.ts';
 const confirmed = 'test/paths/confirmed-reads.long.test.ts';
@@ -72,7 +74,7 @@ export const reads = [
   {
     name: 'reads-client-ignores-the-follower',
     rule: 'M38',
-    profiles,
+    profiles: deposing,
     patches: [
       [ofClient, 'let isConfirmed = false;', 'let isConfirmed = true;'],
       [ofClient, 'isConfirmed = follower !== undefined;', ''],
@@ -82,7 +84,7 @@ export const reads = [
   {
     name: 'reads-replica-ignores-the-follower',
     rule: 'M38',
-    profiles,
+    profiles: deposing,
     patches: [
       [ofReplica, 'follower === confirming && ofLeader.has(follower)', 'ofLeader.has(follower)'],
     ],
@@ -141,7 +143,7 @@ export const reads = [
   {
     name: 'reads-for-a-client-skip-what-is-not-published',
     rule: 'M38',
-    profiles,
+    profiles: deposing,
     patches: [
       ['core/node/read-index.ts', '{ term, index: raft.commit }', '{ term, index: logIndex(0) }'],
     ],
