@@ -24,6 +24,15 @@ test.each([
   expect(report.acknowledged).toBeGreaterThan(10);
 });
 
+test.each([
+  ['an index', 5],
+  ['a rebuild on a slow leader', 10],
+  ['a backfill', 11],
+])('ML5: %s ends beside fast inserts, seed %i', async (_, seed) => {
+  const report = await runSeed({ ...options, profileName: 'catch-up', seed });
+  expect(report.acknowledged).toBeGreaterThan(10);
+});
+
 test('a change that the journal lacks is noticed', async () => {
   const sabotage = async (world: World): Promise<void> => {
     const sql = 'UPDATE article SET qty = 77 WHERE id BETWEEN -200 AND -190';

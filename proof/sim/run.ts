@@ -1,6 +1,7 @@
 import type { Client as ClusterClient, Database } from '../../src/client/index.ts';
 import { randomBelow, type ThresholdName } from '../../src/common/base/index.ts';
 import { Violation } from './invariants/violation.ts';
+import { CatchUpRun } from './online/catch-up-run.ts';
 import { OnlineRun } from './online/online-run.ts';
 import { type PlannedFault, planFaults } from './profile/fault-plan.ts';
 import { drawProfile, isFaultless, type Profile, type ProfileName } from './profile/profile.ts';
@@ -28,6 +29,8 @@ const LIVENESS_MS = 30_000;
 const TRIAL_MS = 300_000;
 /** Clients write until the online migration is over, but not for longer than this or the duration of the faults. */
 const DEPLOYMENTS_MS = 60_000;
+/** The same for a migration that must end beside the writes. */
+const CATCH_UP_MS = 600_000;
 const POLL_MS = 250;
 
 /**
@@ -125,7 +128,7 @@ class Run {
   readonly #faults: readonly PlannedFault[];
   readonly #world: World;
   readonly #secondCluster: SecondCluster | undefined;
-  readonly #online: OnlineRun | undefined;
+  readonly #online: OnlineRun | CatchUpRun | undefined;
   readonly #swarm: SwarmRun | undefined;
   /** What the clients run. */
   readonly #workload: Pick<Workload, 'step' | 'check'>;
@@ -143,6 +146,7 @@ class Run {
     this.#world = new World(options, options.seed, reduced, options.trace);
     if (reduced.secondCluster) this.#secondCluster = new SecondCluster(this.#world);
     if (reduced.migratesOnline) this.#online = new OnlineRun(this.#world, options.module);
+    if (reduced.outrunsMigration) this.#online = new CatchUpRun(this.#world);
     if (reduced.swarm) this.#swarm = new SwarmRun(this.#world, reduced.swarm, () => this.#isCalm);
     this.#workload = options.workload ?? this.#online ?? this.#swarm ?? this.#world.mix;
   }
@@ -239,7 +243,8 @@ class Run {
     const { endAfterMs } = this.#reduction;
     const world = this.#world;
     if (this.#online !== undefined) {
-      const end = world.scheduler.now() + (endAfterMs ?? Math.max(durationMs, DEPLOYMENTS_MS));
+      const longestMs = world.profile.outrunsMigration ? CATCH_UP_MS : DEPLOYMENTS_MS;
+      const end = world.scheduler.now() + (endAfterMs ?? Math.max(durationMs, longestMs));
       while (!this.#online.isOver && world.scheduler.now() < end) await world.advance(POLL_MS);
       return;
     }

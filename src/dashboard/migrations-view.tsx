@@ -74,6 +74,13 @@ function NamespacePanel({ line }: { readonly line: MigrationsReport }) {
       {pending.length > 0 && (
         <p>Next: {pending.map(({ name, kind }) => `${name} (${kind})`).join(', ')}</p>
       )}
+      {pending
+        .filter(({ progress }) => progress !== undefined)
+        .map(({ name, progress }) => (
+          <p key={name}>
+            <b>{name}</b>: {progress}
+          </p>
+        ))}
       <div class="halves">
         <section class="scrolls">
           <h3>Instances of the application</h3>

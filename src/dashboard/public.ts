@@ -193,7 +193,12 @@ export interface MigrationsReport {
   readonly floor: number;
   readonly phase: string;
   readonly participants: readonly ParticipantReport[];
-  readonly pending: readonly { readonly name: string; readonly kind: string }[];
+  readonly pending: readonly {
+    readonly name: string;
+    readonly kind: string;
+    /** How far a migration that runs in batches has come. */
+    readonly progress?: string | undefined;
+  }[];
   readonly waits: readonly WaitReport[];
   /** Applied migrations, the newest first. */
   readonly applied: readonly {

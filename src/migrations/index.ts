@@ -15,6 +15,7 @@ export { readOverviewWithFailures } from './inspect/failures.ts';
 export { allowedNames, type Goal, goalState } from './inspect/goal.ts';
 export {
   type ClusterDatabase,
+  pendingProgress,
   readOverview,
   type SchemaOverview,
   schemaStatus,

@@ -63,6 +63,8 @@ export interface Profile {
   readonly secondCluster: boolean;
   /** Whether the clients write beside an online migration, which decides how long the run takes. */
   readonly migratesOnline?: boolean | undefined;
+  /** Whether the clients insert faster than the first batches of a migration copy, until it has ended. */
+  readonly outrunsMigration?: boolean | undefined;
   /** Default: that of the product. */
   readonly transactionBytes?: number | undefined;
   /** Checks the health signals in one scenario, which decides how long the run takes. */
@@ -116,6 +118,7 @@ export const PROFILE_NAMES = [
   'formats',
   'concurrent',
   'online',
+  'catch-up',
   'swarm',
   'spares',
 ] as const;
@@ -354,6 +357,27 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         faultEveryMs: pick(2500, 10_000),
         downMs: pick(100, 500),
         partitionMs: pick(300, 1500),
+      };
+    case 'catch-up':
+      return {
+        ...profile,
+        ...quiet,
+        ...still,
+        ...timersOf({ electionTimeoutMs: 600, heartbeatMs: 200 }),
+        patience: 1,
+        outrunsMigration: true,
+        entryPages: 32,
+        nodes: pick(3, 3, 1),
+        addresses: 3,
+        clients: 3,
+        thinkMs: 1,
+        network: { ...CALM_NETWORK, latencyMs: pick(0.5, 5) },
+        diskLatencyMs: { min: 0.05, max: pick(0.2, 2) },
+        segmentBytes: 1024 * 1024,
+        snapshotEntries: 100_000,
+        faultWeights: weights('transfer', 'kill'),
+        faultEveryMs: pick(10_000, 30_000),
+        downMs: 500,
       };
     case 'swarm': {
       const swarm = drawSwarm(random, pick);

@@ -152,7 +152,7 @@ export class World {
       hash: platform.hash,
       ports: profile.ports,
       slowStatements: () => this.slowStatements,
-      hasWorkingClocks: profile.swarm !== undefined,
+      hasWorkingClocks: profile.swarm !== undefined || profile.outrunsMigration === true,
       tokens: (address: string, clock: Clock) => this.#tokens(address, clock),
       relays: (address: string) =>
         profile.relays && {

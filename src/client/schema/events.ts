@@ -1,4 +1,5 @@
 import type { QuorateError } from '../../common/base/public.ts';
+import type { MigrationStage } from './status-types.ts';
 
 /** Migration events, for logging, metrics and progress displays. */
 export type SchemaEvent =
@@ -27,6 +28,9 @@ export type SchemaEvent =
       readonly namespace: string;
       readonly name: string;
       readonly done: number;
+      /** These two are as in `MigrationProgress`. */
+      readonly stage?: MigrationStage | undefined;
+      readonly remaining?: number | undefined;
     }
   | {
       readonly kind: 'committed';

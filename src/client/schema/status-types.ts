@@ -1,6 +1,13 @@
-import type { OpenTask, ParticipantStatus, Trial } from '../../common/migration-rules/public.ts';
+import type {
+  MigrationProgress,
+  OpenTask,
+  ParticipantStatus,
+  Trial,
+} from '../../common/migration-rules/public.ts';
 
 export type {
+  MigrationProgress,
+  MigrationStage,
   NamespaceReport,
   Obstacle,
   OpenTask,
@@ -10,7 +17,7 @@ export type {
 } from '../../common/migration-rules/public.ts';
 
 /** A migration that is not applied yet, as reported by the instances that use the database. */
-export interface PendingStatus {
+export interface PendingStatus extends MigrationProgress {
   readonly name: string;
   readonly kind: string;
   /** Ids of the running instances whose code does not know this migration and would be broken by it. */
@@ -20,8 +27,6 @@ export interface PendingStatus {
   readonly attempts: number;
   /** Error of the last attempt. */
   readonly error: string;
-  /** Number of rows that a backfill migration has processed in its current pass over the table, or that an online one has copied. */
-  readonly done: number;
   /** True if the migration runs online, in batches. */
   readonly isOnline?: boolean | undefined;
   /** True if the instance that began the migration was stopped, and no running instance's code contains it. */

@@ -15,6 +15,7 @@ export {
   Program,
   type TaskScope,
 } from './manifest.ts';
+export type { MigrationProgress, MigrationStage } from './progress.ts';
 export type { NamespaceReport } from './schema-state.ts';
 export type { BrokenStatement, SentStatement } from './sent-statement.ts';
 export { SchemaTables, type Situation, type Trial } from './situation.ts';

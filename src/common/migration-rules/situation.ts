@@ -4,6 +4,7 @@ import { canonicalSchema } from '../sql/index.ts';
 import type { DryRunReport } from './dry-run-report.ts';
 import { digestOf, type Program } from './manifest.ts';
 import { parseManifest } from './migration-request.ts';
+import type { MigrationProgress } from './progress.ts';
 import { emptyState, type Participant, type Phase, type SchemaState } from './schema-state.ts';
 import { isInternalName } from './tables.ts';
 
@@ -25,7 +26,8 @@ export const TABLE_QUERIES = {
   jobs: `select ns, name, attempts, error, done, json_extract(x, '$.texts') as texts, json_extract(x, '$.trials') as trials, (
       select count(distinct json_extract(e.value, '$.checksum')) from __quorate_schema_manifest m, json_each(m.body, '$.entries') e
       where m.ns = j.ns and json_extract(e.value, '$.name') = j.name
-    ) as known, json_extract(x, '$.online') as online from __quorate_schema_job j`,
+    ) as known, json_extract(x, '$.online') as online,
+    json_extract(x, '$.filled.repeat.left') as unfilled from __quorate_schema_job j`,
   tasks: 'select ns, name, node from __quorate_schema_task',
   controls: 'select ns, key, value from __quorate_schema_control',
   schema: 'select type, name, tbl_name, sql from sqlite_schema where sql is not null',
@@ -49,6 +51,8 @@ export interface Attempts {
   readonly late?:
     | { readonly times: number; readonly again: number; readonly done?: number }
     | undefined;
+  /** True if the migration was given up at once, because writers were too fast for it. */
+  readonly isOutrun?: boolean | undefined;
   /** Set if the migration would break statements that older releases still send. */
   readonly breaks?: BrokenCode | undefined;
 }
@@ -87,7 +91,7 @@ export interface Trial {
 }
 
 /** Says that a migration runs online, in the version of its SQL that has this checksum. */
-export interface OnlineState {
+export interface OnlineState extends Omit<MigrationProgress, 'done'> {
   readonly checksum: string;
   /** Whether its tables are copied and compared, so that applying it takes only a moment. */
   readonly isReady: boolean;
@@ -108,12 +112,10 @@ export interface DryRunDemand {
 }
 
 /** Stored progress and failures of a migration that was started or tried but is not applied yet. */
-export interface Job {
+export interface Job extends MigrationProgress {
   /** Number of failed attempts at the version of the migration that was tried last. */
   readonly attempts: number;
   readonly error: string;
-  /** For a backfill: number of rows processed in the current pass over the table. Online: number of rows copied. */
-  readonly done: number;
   readonly online?: OnlineState | undefined;
   /** Failed attempts by the migration's checksum; undefined if only older versions of Quorate have tried it. */
   readonly texts: Readonly<Record<string, Attempts>> | undefined;
@@ -266,7 +268,9 @@ export function participantOf(row: Row): Participant {
   };
 }
 
-function jobOf([, , attempts, error, done, texts, trials, count, online]: Row): Job {
+function jobOf([, , attempts, error, done, texts, trials, count, copy, unfilled]: Row): Job {
+  const online: OnlineState | undefined = typeof copy === 'string' ? JSON.parse(copy) : undefined;
+  const isRepeating = unfilled !== null && unfilled !== undefined;
   return {
     attempts: Number(attempts),
     error: text(error),
@@ -274,7 +278,9 @@ function jobOf([, , attempts, error, done, texts, trials, count, online]: Row): 
     texts: typeof texts === 'string' ? JSON.parse(texts) : undefined,
     trials: typeof trials === 'string' ? JSON.parse(trials) : {},
     isOnlyText: Number(count) <= 1,
-    online: typeof online === 'string' ? JSON.parse(online) : undefined,
+    online,
+    stage: isRepeating ? 'repeating' : online?.stage,
+    remaining: isRepeating ? Number(unfilled) : online?.remaining,
   };
 }
 

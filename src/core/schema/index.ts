@@ -8,6 +8,7 @@ export type { MigrationJob } from './migration/job.ts';
 export { judgeWithoutRows } from './migration/judge-without-rows.ts';
 export { type Release, releasesWithout } from './migration/judgement/releases.ts';
 export { baseline, control } from './migration/operator-commands.ts';
+export { Outrun } from './migration/pace.ts';
 export { readiness, waitError } from './migration/readiness.ts';
 export { leave, programUpTo, pruneRegistrations, register, report } from './migration/register.ts';
 export { waitForLockOut } from './migration/renames/lock-out.ts';
@@ -19,7 +20,6 @@ export {
 } from './migration/renames/older-releases.ts';
 export { repeat } from './migration/repeat.ts';
 export {
-  applyBatch,
   applyScript,
   type MigrationContext,
   type PreparedWork,

@@ -2,6 +2,7 @@ import type { MigrationsReport } from '../../dashboard/public.ts';
 import {
   migrateLine,
   participantName,
+  pendingProgress,
   readOverview,
   withTargetOptions,
 } from '../../migrations/index.ts';
@@ -26,6 +27,7 @@ export const reportMigrations: Call = async (question, context, signal) => {
     return {
       ...status,
       participants: participants.map((each) => ({ ...each, name: participantName(each) })),
+      pending: status.pending.map((each) => ({ ...each, progress: pendingProgress(each) })),
       waits: own.map((wait) => ({
         migration: wait.migration,
         why: withTargetOptions(wait.why, namespace, where),

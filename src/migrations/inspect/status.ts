@@ -23,6 +23,7 @@ import {
   participantStatus,
   pending,
   presenceOf,
+  progressText,
   SchemaTables,
   type Situation,
   TABLE_QUERIES,
@@ -185,11 +186,18 @@ function pendingStatus(
   const { name } = entry;
   // Only an attempt shows whether a migration without a stated kind is `expand`.
   const kind = entry.auto !== undefined && entry.kind === 'expand' ? 'auto' : entry.kind;
-  const { attempts = 0, error = '', done = 0, online } = situation.jobs.get(name) ?? {};
+  const {
+    attempts = 0,
+    error = '',
+    done = 0,
+    online,
+    stage,
+    remaining,
+  } = situation.jobs.get(name) ?? {};
   const tasks = openTasks(situation, entry);
   const blockedBy = blockers(situation, entry).map(({ id }) => id);
   const open = tasks.length === 0 ? {} : { openTasks: tasks };
-  const progress = { done, ...(online && { isOnline: true }) };
+  const progress = { done, ...(stage && { stage, remaining }), ...(online && { isOnline: true }) };
   return {
     name,
     kind,
@@ -200,6 +208,16 @@ function pendingStatus(
     ...progress,
     trial: lastDryRunOf(situation, name),
   };
+}
+
+/** Describes how far a pending migration has come; undefined = no batch has run. */
+export function pendingProgress(status: PendingStatus): string | undefined {
+  const { done, stage, isOnline, leftBehind } = status;
+  if (done === 0 && stage === undefined) return undefined;
+  const end = leftBehind
+    ? '; the backfill resumes when an instance that declares it is running'
+    : '';
+  return progressText(status, isOnline ? 'copied online' : 'backfilled') + end;
 }
 
 /** Whether the migration is a backfill that has changed some rows and has no failed attempts. */

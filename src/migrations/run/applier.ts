@@ -10,6 +10,7 @@ import {
   type ComparisonQuery,
   type ComparisonResult,
   MIGRATION_FAILURES,
+  type MigrationProgress,
   ONLINE_BATCH_MS,
   stallLimit,
   stallText,
@@ -40,15 +41,15 @@ export interface Applier
   readonly signal: AbortSignal;
 }
 
-interface ApplyResult {
+interface ApplyResult extends MigrationProgress {
   readonly outcome: 'applied' | 'already' | 'begun' | 'rerun' | 'abandoned';
   readonly version: number;
   readonly pages: number;
   readonly ms: number;
   /** False while a backfill or an online migration has more batches to run. */
   readonly complete: boolean;
-  /** For a backfill (a batched table update): number of rows changed so far in the current scan of the table. */
-  readonly done: number;
+  /** For a backfill that is behind its writers: how many times their usual size its transactions are. */
+  readonly scale?: number;
   /** For an online migration: whether it only catches up with recent writes, and the next query to run on a reader. */
   readonly isReady?: boolean;
   readonly compare?: ComparisonQuery;
@@ -143,14 +144,16 @@ async function send(
         .catch((error: unknown) => {
           throw fromOlderLeader(op, name, error);
         });
-      const { complete, done, isReady, isElsewhere, compare } = parseApplyResult(answer);
+      const result = parseApplyResult(answer);
+      const { complete, done, stage, remaining, isReady, isElsewhere, compare, scale = 1 } = result;
       if (complete) return answer;
-      if (!isReady) onEvent({ kind: 'batch', namespace, name, done });
+      if (!isReady)
+        onEvent({ kind: 'batch', namespace, name, done, ...(stage && { stage, remaining }) });
       if (isClosed() || (op === 'migrate' && mustServeFirst(due))) return answer;
       // Writers have their turn while a reader compares.
       compared = compare && (await compareOnReader(applier, compare));
       const tookMs = clock.now() - startedAt;
-      if (step.step === 'batch') await sleep(step.pauseMs ?? tookMs);
+      if (step.step === 'batch') await sleep(step.pauseMs ?? tookMs / scale);
       else if (isElsewhere) await sleep(WATCH_MS);
       else if (compared === undefined) await sleep(Math.min(tookMs, ONLINE_BATCH_MS));
     }

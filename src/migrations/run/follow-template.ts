@@ -1,5 +1,5 @@
 import { type Database, type SchemaEvent, schemaAccess } from '../../client/index.ts';
-import { notReady, QuorateError } from '../../common/base/index.ts';
+import { notReady, QuorateError, silent } from '../../common/base/index.ts';
 import { inLine, sqlChecksum, TABLES_EXIST } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { knownEntries, missingEntries } from '../inspect/goal.ts';
@@ -8,6 +8,7 @@ import { RecordedHistory } from '../recorded.ts';
 import { SchemaClient } from '../schema-client.ts';
 import { Coordinator } from './coordinator.ts';
 import { DryRuns } from './dry-runs.ts';
+import { progressLog } from './progress-log.ts';
 import type { Instance, SchemaPlatform } from './reconciliation.ts';
 
 /** How far a namespace of a database is migrated. */
@@ -153,7 +154,7 @@ function hasReached(list: Migrations, marks: DatabaseProgress, goal: TemplateGoa
 /** Takes part in the database's migrations for one round of the coordinator. Hooks and policies are the template's. */
 async function migrate(
   template: Instance,
-  { clock, pauses, random, watchRejections }: SchemaPlatform,
+  { clock, pauses, random, watchRejections, log = silent }: SchemaPlatform,
   observer: Database,
   goal: TemplateGoal,
 ): Promise<FollowResult> {
@@ -168,6 +169,7 @@ async function migrate(
   const { id, boot, release } = template.participant;
   const client = new SchemaClient(access);
   let obstacle: QuorateError | undefined;
+  const logProgress = progressLog(log, clock, observer.name);
   const coordinator = new Coordinator({
     clock,
     pauses,
@@ -187,6 +189,7 @@ async function migrate(
         Promise.resolve(notReady('the database is being migrated to match its template database')),
     },
     onEvent: (event: SchemaEvent) => {
+      logProgress(event);
       if (event.kind === 'blocked' || event.kind === 'failed') obstacle = event.error;
       else if (event.kind === 'waiting') {
         obstacle ??= new QuorateError(event.code, event.reason, { retryable: true });

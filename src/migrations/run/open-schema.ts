@@ -24,6 +24,7 @@ import { DryRuns } from './dry-runs.ts';
 import { EventHub } from './event-hub.ts';
 import { sendHeartbeats } from './heartbeats.ts';
 import { InstanceHooks } from './instance-hooks.ts';
+import { progressLog } from './progress-log.ts';
 import { ReadinessCheck } from './readiness-check.ts';
 import type { SchemaPlatform } from './reconciliation.ts';
 import { reportNewStatements } from './report-new-statements.ts';
@@ -71,6 +72,7 @@ export function openSchema(
     (event: SchemaEvent) => meter.count(event),
     (event: SchemaEvent) => onEvent?.(event),
     (event: SchemaEvent) => sink?.(database.name, event),
+    progressLog(log, clock, database.name),
     (event: SchemaEvent) => {
       if (event.kind !== 'failed') return;
       const { code, message } = event.error;

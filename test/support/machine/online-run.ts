@@ -16,6 +16,7 @@ export class OnlineRun {
   answer: Readonly<Record<string, unknown>> = {};
   /** The instance that sends the next request. */
   instance = 'node-1';
+  stallMs: number | undefined;
   /** By instance: the result of a query that it has not sent yet. */
   readonly #compared = new Map<string, object>();
   #reader: ReaderWorld | undefined;
@@ -31,6 +32,16 @@ export class OnlineRun {
     this.cluster.register('node-1', this.release);
     const { code, answer } = this.cluster.migrate(this.release, '1');
     if (code !== 'done') throw new Error(JSON.stringify(answer));
+    this.#passDryRun();
+  }
+
+  /** Lets a migration that was given up start again. */
+  repair(): void {
+    this.cluster.control('repair', '2');
+    this.#passDryRun();
+  }
+
+  #passDryRun(): void {
     const claim = { namespace: 'app', name: '2', manifest: this.release.program.digest };
     const result = { run: 'run', by: 'node-1', outcome: 'passed', ms: 0, online: ['2'] };
     this.cluster.ask({ op: 'tried', ...claim, ...result });
@@ -56,7 +67,11 @@ export class OnlineRun {
   step(): string {
     const by = this.instance;
     const online = { compared: this.#compared.get(by) };
-    const { code, answer } = this.cluster.migrate(this.release, '2', { online, by });
+    const { code, answer } = this.cluster.migrate(this.release, '2', {
+      online,
+      by,
+      stallMs: this.stallMs,
+    });
     this.answer = answer;
     this.#compared.delete(by);
     this.settle();

@@ -114,6 +114,13 @@ export class NodeProcess {
     this.#child?.kill('SIGSTOP');
   }
 
+  /** Stops the node for a moment, as a CPU quota does. */
+  async freezeFor(ms: number): Promise<void> {
+    this.freeze();
+    await new Promise((resolve) => setTimeout(resolve, ms));
+    this.#child?.kill('SIGCONT');
+  }
+
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
     const child = this.#child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return null;

@@ -1,12 +1,17 @@
 import { printable } from '../../../common/base/index.ts';
-import type { CommandTarget, NamespaceStatus, SchemaOverview } from '../../../migrations/index.ts';
+import {
+  type CommandTarget,
+  type NamespaceStatus,
+  pendingProgress,
+  type SchemaOverview,
+} from '../../../migrations/index.ts';
 import { waitLines } from './wait.ts';
 
 /** Display lines that show a database's migration state and what the migrations are waiting for. */
 export interface Board {
   /** Status lines that rarely change: the schema versions, and the migrations that wait or have failed. */
   readonly lines: readonly string[];
-  /** Progress of backfills, which changes all the time. */
+  /** Progress of backfills and online migrations, which changes all the time. */
   readonly progress: readonly string[];
 }
 
@@ -28,14 +33,10 @@ export function boardOf(
     .filter(([name]) => !explained.has(name))
     // Prefix the migration's name, unless the leader's error message already begins with it.
     .map(([name, why]) => printable(why.startsWith(name) ? why : `${name} is waiting: ${why}`));
-  const progress = pending
-    .filter(({ done }) => done > 0)
-    .map(({ name, done, isOnline, leftBehind = false }) => {
-      const end = leftBehind
-        ? '; the backfill resumes when an instance that declares it is running'
-        : '';
-      return printable(`${name}: ${done} rows ${isOnline ? 'copied online' : 'backfilled'}${end}`);
-    });
+  const progress = pending.flatMap((status) => {
+    const text = pendingProgress(status);
+    return text === undefined ? [] : printable(`${status.name}: ${text}`);
+  });
   const waiting = waits.flatMap((wait) => waitLines(wait, target));
   return { lines: [...statuses.map(headline), ...waiting, ...failures, ...refused], progress };
 }

@@ -2,6 +2,7 @@ import { QuorateError, shellCommand, type Value } from '../../../common/base/ind
 import {
   type BatchSpecification,
   type ManifestEntry,
+  type MigrationProgress,
   namesOf,
 } from '../../../common/migration-rules/index.ts';
 import { foldCase, formatLiteral, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
@@ -20,11 +21,15 @@ const BEFORE_NUMBERS = Number.NEGATIVE_INFINITY;
 /** Key values that a backfill cannot reach: key ranges exclude their lower bound, and nothing sorts before these. */
 const UNREACHABLE_KEYS = { 'is null': 'NULL', "= ''": 'an empty string' };
 
-export interface BatchReport {
+export interface BatchReport extends MigrationProgress {
   /** True if the backfill is complete and verified. Its migration then counts as applied. */
   readonly complete: boolean;
   readonly rows: number;
-  readonly done: number;
+  /**
+   * Set if the batch has worked on rows that were written after the migration began, and more of those are waiting: how
+   * many it has passed, and if that is known, how many are left.
+   */
+  readonly lag?: { readonly passed: number; readonly left?: number } | undefined;
 }
 
 /**
@@ -59,22 +64,37 @@ export function runBackfill(
   const batches = progress.batches + 1;
   const continueAt = (next: BatchProgress): BatchReport => {
     job.putProgress(next, { changed: changed || count > 0, writes });
-    return { complete: false, rows: count, done: next.done };
+    const { repeat } = next;
+    const report = { complete: false, rows: count, done: next.done };
+    if (repeat === undefined) return report;
+    const lag = repeat.followsInserts ? { passed: batchRows(specification) } : undefined;
+    return { ...report, stage: 'repeating', remaining: repeat.left, lag };
   };
   if (range?.isOver === false) {
-    return continueAt({ after: range.upto, end: range.end, done, batches });
+    return continueAt({
+      after: range.upto,
+      end: range.end,
+      done,
+      batches,
+      repeat: progress.repeat,
+    });
   }
   // Check again for NULL or empty keys, which no batch reaches: such rows may have been inserted meanwhile.
   refuseKeys(sql, name, specification);
   const left = verify === undefined ? 0 : Number(queryRows(sql, verify)[0]?.[0] ?? 0);
   if (left === 0) return { complete: true, rows: count, done };
   // Rows still need the backfill. If rows with higher keys were inserted meanwhile, continue with those first.
-  if (range?.isLast === false) return continueAt({ after: range.upto, done, batches });
-  if (done > 0) return continueAt(NOT_STARTED);
+  const repeat = { left, followsInserts: range?.isLast === false };
+  if (range?.isLast === false) return continueAt({ after: range.upto, done, batches, repeat });
+  if (done > 0) return continueAt({ ...NOT_STARTED, repeat });
   const why =
     `${name}: the backfill has processed all keys, but its verify query still counts ${left} rows, ` +
     'and the backfill statement changes none of those rows: fix the statement, the verify query or those rows';
   throw new QuorateError('BACKFILL_INCOMPLETE', why);
+}
+
+function batchRows({ rows }: BatchSpecification): number {
+  return Math.min(Math.max(1, rows), ROWS_MAX);
 }
 
 /** Keys of one batch: above `after`, up to `upto`. */
@@ -93,9 +113,10 @@ interface KeyRange {
 function nextRange(
   sql: InternalSql,
   { after, end: known }: BatchProgress,
-  { table, key, rows }: BatchSpecification,
+  specification: BatchSpecification,
 ): KeyRange | undefined {
-  const size = Math.min(Math.max(1, rows), ROWS_MAX);
+  const { table, key } = specification;
+  const size = batchRows(specification);
   const column = quoteIdentifier(key);
   const from = quoteIdentifier(table);
   const [where, values] = after === null ? ['', []] : [`where ${column} > ?1`, [after]];

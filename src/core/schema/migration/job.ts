@@ -1,10 +1,12 @@
 import type { Value } from '../../../common/base/index.ts';
 import {
+  ATTEMPTS_MAX,
   type Attempts,
   allowsRollout,
   type BrokenCode,
   LATE_PAUSE_MS,
   type ManifestEntry,
+  type MigrationProgress,
   NO_ATTEMPTS,
   type OnlineState,
   type Trial,
@@ -19,6 +21,8 @@ export interface BatchProgress {
   /** Number of rows changed in the backfill's current pass over the table. */
   readonly done: number;
   readonly batches: number;
+  /** Set after the first pass: the rows that `verify` has last counted, and whether this pass is over new keys only. */
+  readonly repeat?: { readonly left: number; readonly followsInserts: boolean } | undefined;
 }
 
 /** What the batches of a backfill have done to its table. */
@@ -54,6 +58,8 @@ interface OnlineProgress extends OnlineState {
   readonly reached?: number;
 }
 
+type CopyRecord = MigrationProgress & { readonly reached: number; readonly isReady: boolean };
+
 /** State of a backfill. Stale if `done` or `batches` differ from the job's row: an older release ran more batches. */
 interface Filled extends BatchEffect, Omit<BatchProgress, 'after'> {
   /** Checksum of the SQL with which the backfill's batches have run so far. */
@@ -66,6 +72,8 @@ const TEXTS_MAX = 10;
 const DRY_RUNS_MAX = 3;
 /** Wait before retrying a migration that took too long. It doubles with each further slow attempt. */
 const FIRST_PAUSE_MS = 5_000;
+
+const NOT_COPIED: CopyRecord = { done: 0, reached: 0, isReady: false };
 
 /** Progress of a backfill that has not begun. */
 export const NOT_STARTED: BatchProgress = { after: null, done: 0, batches: 0 };
@@ -97,6 +105,11 @@ export class MigrationJob {
     if (this.attempts.attempts > 0) this.#putAttempts({ ...this.attempts, error });
     // A corrected function may have the same checksum.
     if (this.actingDrops.length > 0) this.#putActing(undefined);
+  }
+
+  /** Records that writers are too fast for the migration. Older versions understand that no attempt is left. */
+  outrun(error: string): void {
+    this.#putAttempts({ ...NO_ATTEMPTS, attempts: ATTEMPTS_MAX, error, isOutrun: true });
   }
 
   /** The DROPs of a function whose ON DELETE actions an earlier run has turned out to need. */
@@ -189,15 +202,11 @@ export class MigrationJob {
   }
 
   /** Records that the migration runs online, and how far the copy has come. */
-  putOnline({ done, reached, isReady } = { done: 0, reached: 0, isReady: false }): void {
+  putOnline({ done, reached, isReady, stage, remaining }: CopyRecord = NOT_COPIED): void {
     const { details, ...row } = this.#read();
-    const { online } = details;
-    const isSame = row.done === done && online?.reached === reached && online.isReady === isReady;
-    if (this.isOnline && isSame) return;
-    this.#put(
-      { ...row, done },
-      { ...details, online: { checksum: this.#checksum, isReady, reached } },
-    );
+    const online = { checksum: this.#checksum, isReady, reached, stage, remaining };
+    if (row.done === done && JSON.stringify(details.online) === JSON.stringify(online)) return;
+    this.#put({ ...row, done }, { ...details, online });
   }
 
   /** Records that the migration cannot run online any more, because the schema has changed. */
@@ -208,7 +217,7 @@ export class MigrationJob {
 
   get progress(): BatchProgress {
     const { after_key: after, done, total: batches, details } = this.#read();
-    return { after, end: details.filled?.end, done, batches };
+    return { after, end: details.filled?.end, done, batches, repeat: details.filled?.repeat };
   }
 
   /** What the earlier batches of a backfill have done; undefined = no batch is recorded. */
@@ -234,14 +243,14 @@ export class MigrationJob {
 
   /** Records a batch. `effect` describes what this and all earlier batches have done to the table. */
   putProgress(
-    { after, end, done, batches }: BatchProgress,
+    { after, end, done, batches, repeat }: BatchProgress,
     { changed, writes }: BatchEffect,
   ): void {
     const { details } = this.#read();
     const texts = withNewest(details.texts, this.#checksum, NO_ATTEMPTS, TEXTS_MAX);
     const before = details.filled?.text ?? this.#checksum;
     if (before !== this.#checksum) texts[before] = { ...NO_ATTEMPTS, replaced: true };
-    const filled: Filled = { text: this.#checksum, changed, writes, end, done, batches };
+    const filled: Filled = { text: this.#checksum, changed, writes, end, done, batches, repeat };
     this.#put(
       { after_key: after, done, total: batches, attempts: 0, error: '' },
       { texts, filled },
@@ -281,7 +290,8 @@ export function forgetJob(sql: InternalSql, namespace: string, name: string): vo
 
 /** Records that no online migration has a copy any more. */
 export function forgetCopies(sql: InternalSql): void {
-  sql.rows`update __quorate_schema_job set done = 0, x = json_set(x, '$.online.isReady', json('false'))
+  sql.rows`update __quorate_schema_job set done = 0,
+    x = json_set(json_remove(x, '$.online.stage', '$.online.remaining'), '$.online.isReady', json('false'))
     where x -> '$.online' is not null`;
 }
 

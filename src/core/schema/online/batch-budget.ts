@@ -3,6 +3,9 @@ import type { Clock } from '../../../common/base/index.ts';
 /** About how fast written pages are encoded for the log. Writers wait for that too, after the batch has ended. */
 const ENCODED_PAGES_PER_MS = 10;
 
+/** A slow batch does not make the next one smaller than this, since most of the time of a small one is fixed. */
+export const FIRST_ROWS = 64;
+
 /** How much one transaction may do. */
 export interface BatchSize {
   readonly ms: number;
@@ -16,12 +19,15 @@ export interface BatchSize {
 export class BatchBudget {
   readonly #size: BatchSize;
   readonly #clock: Pick<Clock, 'now'>;
-  readonly #startedAt: number;
+  #startedAt: number;
   #pages = 0;
   #leaves = 0;
   rows = 0;
   /** Number of rowid ranges that were copied. */
   ranges = 0;
+  /** Number of leaves that were copied to their end, and of rows that were inserted into a shadow. */
+  finishedLeaves = 0;
+  insertedRows = 0;
 
   constructor(size: BatchSize, clock: Pick<Clock, 'now'>) {
     this.#size = size;
@@ -40,6 +46,8 @@ export class BatchBudget {
   /** Returns whether the batch may go on to a leaf with this many pages. The first one is always allowed. */
   spendPages(pages: number): boolean {
     const { ms, pages: most } = this.#size;
+    // On a slow host, preparing the batch may have used up its time. Half of that is always left for the rows.
+    if (this.#leaves === 0) this.#startedAt += Math.max(0, this.#elapsedMs - ms / 2);
     const fits = this.#leaves === 0 || (this.#pages + pages <= most && this.#elapsedMs < ms);
     this.#pages += pages;
     if (fits) this.#leaves++;
@@ -58,11 +66,12 @@ export class BatchBudget {
     const pages = Math.min(this.#size.pages, ms * ENCODED_PAGES_PER_MS);
     // The time is checked between ranges, so rows need to be limited for it only if a single range takes too long.
     const isSlow = this.ranges === 1 && this.#elapsedMs > ms;
-    const fitting =
-      this.rows *
-      Math.min(pages / written, isSlow ? ms / this.#elapsedMs : Number.POSITIVE_INFINITY);
+    // The process may just have been stopped for a moment, so one slow batch only halves the next.
+    const inTime = isSlow ? Math.max(FIRST_ROWS, Math.floor(rows / 2)) : Number.POSITIVE_INFINITY;
+    const fitting = Math.min((this.rows * pages) / written, inTime);
     // A few rows say little, since each batch has some fixed cost.
-    const isTelling = this.rowsLeft === 0 || written > pages || isSlow;
-    return isTelling ? Math.max(1, Math.min(2 * rows, Math.floor(fitting))) : rows;
+    const isTelling = this.rowsLeft === 0 || written > pages;
+    if (!isTelling) return Math.min(rows, inTime);
+    return Math.max(1, Math.min(2 * rows, Math.floor(fitting)));
   }
 }

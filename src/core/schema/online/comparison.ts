@@ -22,6 +22,8 @@ export class Comparison {
   /** The shadows that are not completely compared. The first one is, below rowid `#low`. */
   readonly #shadows: Shadow[];
   #low = ALL_ROWS.low;
+  /** The first one's highest rowid when its comparison began. Following inserts beyond that might never end. */
+  #end: bigint | undefined;
   #asked: (ComparisonQuery & { readonly high: bigint }) | undefined;
   /** The rowids that the reader has returned for `#asked`, as JSON. */
   #suspects: string | undefined;
@@ -34,6 +36,11 @@ export class Comparison {
 
   get hasPassed(): boolean {
     return this.#shadows.length === 0;
+  }
+
+  /** About how many rows are compared. */
+  get rows(): number {
+    return this.passed * ROWS;
   }
 
   take(result: ComparisonResult | undefined): void {
@@ -59,15 +66,19 @@ export class Comparison {
     this.passed++;
     const { high } = this.#asked;
     this.#asked = undefined;
-    if (high === ALL_ROWS.high) this.#shadows.shift();
-    this.#low = high === ALL_ROWS.high ? ALL_ROWS.low : high + 1n;
+    this.#low = high + 1n;
+    if (high !== this.#end) return;
+    this.#shadows.shift();
+    this.#low = ALL_ROWS.low;
+    this.#end = undefined;
   }
 
   #nextQuery(sql: InternalSql): ComparisonQuery & { readonly high: bigint } {
     const [shadow] = this.#shadows;
     const low = this.#low;
-    const last = `select cast(_rowid_ as text) from ${shadow.name} where _rowid_ >= ?1 order by _rowid_ limit 1 offset ${ROWS - 1}`;
-    const high = BigInt(sql.texts(last, low)[0]?.[0] ?? ALL_ROWS.high);
+    this.#end ??= highestRowid(sql, shadow);
+    const last = `select cast(_rowid_ as text) from ${shadow.name} where _rowid_ between ?1 and ?2 order by _rowid_ limit 1 offset ${ROWS - 1}`;
+    const high = BigInt(sql.texts(last, low, this.#end)[0]?.[0] ?? this.#end);
     const found = differing(sql, shadow, `between ${low} and ${high}`);
     return {
       id: `${this.#id} ${shadow.name} ${low}`,
@@ -75,6 +86,12 @@ export class Comparison {
       high,
     };
   }
+}
+
+/** Looks at the table too, since the shadow might wrongly lack its last rows. */
+function highestRowid(sql: InternalSql, { name, table }: Shadow): bigint {
+  const both = `select max(_rowid_) as id from ${name} union all select max(_rowid_) from ${table}`;
+  return BigInt(sql.texts(`select cast(ifnull(max(id), 0) as text) from (${both})`)[0][0]);
 }
 
 /** Returns a query for the rowids at which the shadow differs from its table, or lacks an entry in an index. */

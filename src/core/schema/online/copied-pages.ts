@@ -1,4 +1,4 @@
-import type { TableTree, TreeNode } from './table-tree.ts';
+import type { RowRange, TableTree, TreeNode } from './table-tree.ts';
 
 /** What is known of a subtree. A number is a leaf with that many rows, all copied. Undefined = nothing. */
 type Known = Branch | number | undefined;
@@ -9,9 +9,17 @@ interface Branch {
   readonly lows: BigInt64Array;
   readonly highs: BigInt64Array;
   readonly below: Known[];
+  /** False if the page was never visited, and this only holds what is known of its range from other pages. */
+  readonly isPage: boolean;
   /** Whether all leaves below it were copied at that visit, and the number of rows in those that were. */
   isComplete: boolean;
   rows: number;
+  /** Number of leaves below it; undefined = not counted since the last visit. Only a complete branch has it. */
+  leaves?: number | undefined;
+}
+
+interface Subtree extends TreeNode {
+  readonly known: Known;
 }
 
 /** A leaf of a table. Its `pages` include those of overflow. */
@@ -48,6 +56,20 @@ export class CopiedPages {
     return rowsOf(this.#root);
   }
 
+  /** Returns the number of leaves that are copied, and have not been written since. */
+  countLeaves(page: number, known: Known = this.#root): number {
+    if (typeof known !== 'object') return this.#isCopied(page, known) ? 1 : 0;
+    const isCopied = this.#isCopied(page, known);
+    if (isCopied && known.leaves !== undefined) return known.leaves;
+    const leaves = known.below.reduce<number>(
+      (sum, below, i) =>
+        below === undefined ? sum : sum + this.countLeaves(known.pages[i], below),
+      0,
+    );
+    if (isCopied) known.leaves = leaves;
+    return leaves;
+  }
+
   noteWritten(pages: readonly number[]): void {
     const written = this.#written;
     for (const page of pages) {
@@ -71,12 +93,20 @@ export class CopiedPages {
 
   #visit(walk: Walk, node: TreeNode, known: Known): Known {
     if (this.#isCopied(node.page, known)) return known;
-    if (typeof known === 'object' && this.#written[node.page] === 0)
+    if (typeof known === 'object' && known.isPage && this.#written[node.page] === 0)
       return this.#descend(walk, node.page, known);
     const content = walk.tree.read(node);
     this.#adopt(node.page);
-    if (content.children.length > 0)
-      return this.#descend(walk, node.page, branchOf(content.children, known));
+    if (content.children.length > 0) {
+      const children = content.children.map((child) => ({
+        ...child,
+        known: knownOf(child, known),
+      }));
+      // A child that has come from another page may need no visit, but its writes must now mark this page.
+      for (const child of children)
+        if (child.known !== undefined) this.#parents[child.page] = node.page;
+      return this.#descend(walk, node.page, branchOf(children, true));
+    }
     let pages = 1;
     for (const page of walk.tree.overflowPages(content)) {
       this.#adopt(page);
@@ -92,6 +122,7 @@ export class CopiedPages {
     const { pages, lows, highs, below } = branch;
     branch.isComplete = true;
     branch.rows = 0;
+    branch.leaves = undefined;
     for (const [i, page] of pages.entries()) {
       if (
         !this.#isCopied(page, below[i]) &&
@@ -120,23 +151,51 @@ export class CopiedPages {
   }
 }
 
-/** Keeps what is known of a child only if it has the same page and range: SQLite moves and frees pages unwritten. */
-function branchOf(children: readonly TreeNode[], known: Known): Branch {
-  const old = typeof known === 'object' ? known : undefined;
-  let at = 0;
-  const below = children.map(({ page, low, high }): Known => {
-    if (old === undefined) return undefined;
-    while (old.highs[at] < high) at++;
-    const isSame = old.pages[at] === page && old.lows[at] === low && old.highs[at] === high;
-    return isSame ? old.below[at] : undefined;
-  });
+/**
+ * Returns what `old`, the last view of a page, knows of one of its present children. A subtree stays known only if it has
+ * the same page and range: SQLite moves and frees pages unwritten. As a table grows, SQLite also spreads the leaves over
+ * other parents. Such a parent inherits the subtrees in its range, which are checked in the same way when it is visited.
+ */
+function knownOf(child: TreeNode, old: Known): Known {
+  const found = subtreesIn(child, old);
+  if (found.length === 0) return undefined;
+  const [{ page, low, high, known }] = found;
+  const isSame = page === child.page && low === child.low && high === child.high;
+  return isSame ? known : branchOf(found, false);
+}
+
+/** Returns the largest known subtrees that lie wholly in a range. */
+function subtreesIn(range: RowRange, known: Known): Subtree[] {
+  if (typeof known !== 'object') return [];
+  const { pages, lows, highs, below } = known;
+  const found: Subtree[] = [];
+  for (let i = firstAtLeast(highs, range.low); i < pages.length && lows[i] <= range.high; i++) {
+    if (lows[i] < range.low || highs[i] > range.high) found.push(...subtreesIn(range, below[i]));
+    else if (below[i] !== undefined)
+      found.push({ page: pages[i], low: lows[i], high: highs[i], known: below[i] });
+  }
+  return found;
+}
+
+function firstAtLeast(sorted: BigInt64Array, value: bigint): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (sorted[middle] < value) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+function branchOf(subtrees: readonly Subtree[], isPage: boolean): Branch {
   return {
-    pages: Uint32Array.from(children, ({ page }) => page),
-    lows: BigInt64Array.from(children, ({ low }) => low),
-    highs: BigInt64Array.from(children, ({ high }) => high),
-    below,
+    pages: Uint32Array.from(subtrees, ({ page }) => page),
+    lows: BigInt64Array.from(subtrees, ({ low }) => low),
+    highs: BigInt64Array.from(subtrees, ({ high }) => high),
+    below: subtrees.map(({ known }) => known),
+    isPage,
     isComplete: false,
-    rows: 0,
+    rows: subtrees.reduce((sum, { known }) => sum + rowsOf(known), 0),
   };
 }
 

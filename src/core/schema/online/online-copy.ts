@@ -1,33 +1,40 @@
 import type { Clock } from '../../../common/base/index.ts';
-import type { ComparisonQuery, ComparisonResult } from '../../../common/migration-rules/index.ts';
+import type {
+  ComparisonQuery,
+  ComparisonResult,
+  MigrationProgress,
+  MigrationStage,
+} from '../../../common/migration-rules/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
-import { BatchBudget, type BatchSize } from './batch-budget.ts';
+import { Outrun, type Pace, RAISE_STALL_MS, type Race } from '../migration/pace.ts';
+import { BatchBudget, type BatchSize, FIRST_ROWS } from './batch-budget.ts';
 import { Comparison } from './comparison.ts';
 import type { Shadow } from './shadow.ts';
 import type { SortedFill } from './sorted-fill.ts';
-import { TableCopy } from './table-copy.ts';
+import { type Backlog, TableCopy } from './table-copy.ts';
 import { ALL_ROWS } from './table-tree.ts';
 
-const FIRST_ROWS = 64;
 /** Another instance takes the copying over if the one that does it has not asked for this long. */
 const TAKEOVER_MS = 1_000;
 /** More than the rows or steps of any phase. */
 const PHASE_SIZE = 2 ** 40;
 
 export interface CopyStep {
+  readonly name: string;
   /** The instance that asks for the batch. */
   readonly by: string;
   readonly clock: Pick<Clock, 'now'>;
-  /** The usual size of a batch, and the time and pages that none may aim beyond. */
+  /** The usual size of a batch, and the pages that none may aim beyond. */
   readonly size: Omit<BatchSize, 'rows'>;
-  readonly limitMs: number;
   readonly limitPages: number;
+  readonly stallMs: number;
+  readonly pace: Pace;
+  /** The number of copied rows that was last recorded, also by another leader. */
+  readonly done: number;
   readonly compared: ComparisonResult | undefined;
 }
 
-export interface CopyProgress {
-  /** Number of rows that are copied. */
-  readonly done: number;
+export interface CopyProgress extends MigrationProgress {
   /** Grows through all phases, whereas `done` stands still in some, and begins again in others. */
   readonly reached: number;
   /** True once all was copied and compared. Later writes may still be missing. */
@@ -49,12 +56,9 @@ export class OnlineCopy {
   #table = 0;
   #from = ALL_ROWS.low;
   #rows = FIRST_ROWS;
-  /** Batches are this many times their usual size. */
-  #scale = 1;
-  /** Number of batches in the present pass over all tables, and in the one before it. */
-  #batches = 0;
-  #earlierBatches = Number.POSITIVE_INFINITY;
-  #last = { by: '', at: Number.NEGATIVE_INFINITY, done: 0 };
+  #last: { by: string; at: number; progress: MigrationProgress } | undefined;
+  /** Whether the comparison has asked for a query. */
+  #isComparing = false;
 
   /** With a `fill`, only that is done. It ends with a change of the schema, after which another object goes on. */
   constructor(shadows: readonly Shadow[], fill: SortedFill | undefined, id: string) {
@@ -65,41 +69,85 @@ export class OnlineCopy {
   }
 
   noteWritten(pages: readonly number[]): void {
-    for (const table of this.#tables) table.pages.noteWritten(pages);
+    for (const table of this.#tables) table.noteWritten(pages);
     this.#fill?.noteWritten(pages);
   }
 
-  /** Does one batch, in an open write transaction. If that does not commit, this object must not be used again. */
-  step(
-    sql: InternalSql,
-    { by, clock, size, limitMs, limitPages, compared }: CopyStep,
-  ): CopyProgress {
+  /**
+   * Does one batch, in an open write transaction. If that does not commit, this object must not be used again. Throws
+   * Outrun.
+   */
+  step(sql: InternalSql, step: CopyStep): CopyProgress {
+    const { by, clock, size, limitPages, pace } = step;
     // A query may take so long that another instance has taken over meanwhile.
-    this.#comparison.take(compared);
+    this.#comparison.take(step.compared);
     const last = this.#last;
-    if (last.by !== by && clock.now() < last.at + TAKEOVER_MS && !this.#comparison.hasPassed)
+    const isTaken = last !== undefined && last.by !== by && clock.now() < last.at + TAKEOVER_MS;
+    if (isTaken && !this.#comparison.hasPassed)
       return {
-        done: last.done,
+        ...last.progress,
         reached: this.#reached(),
         isReady: false,
         maySwitch: false,
         isElsewhere: true,
       };
-    this.#scale = Math.max(1, Math.min(this.#scale, limitMs / size.ms));
-    const pages = Math.min(size.pages * this.#scale, limitPages);
+    const scale = pace.nextScale(step.stallMs);
+    const pages = Math.min(size.pages * scale, limitPages);
     // At worst, each row is on another page of the shadow and of each of its indexes.
     const trees = 1 + Math.max(...this.shadows.map(({ plan }) => plan.built.length));
-    const rows = Math.min(this.#rows, Math.ceil(limitPages / trees));
-    const budget = new BatchBudget({ ms: size.ms * this.#scale, pages, rows }, clock);
+    const rowsMax = Math.ceil(limitPages / trees);
+    const rows = Math.min(this.#rows, rowsMax);
+    const budget = new BatchBudget({ ms: size.ms * scale, pages, rows }, clock);
     const fill = this.#fill;
     const hasCaughtUp = fill?.hasBegun || this.#copy(sql, budget);
-    if (hasCaughtUp) fill?.advance(sql, budget);
+    const backlogs = hasCaughtUp ? [] : this.#tables.map((table) => table.backlog(sql));
+    if (hasCaughtUp) {
+      pace.noteCaughtUp();
+      fill?.advance(sql, budget);
+    } else if (!isOnlyPurging(budget)) {
+      const leavesLeft = sum(backlogs, (each) => each.leavesLeft);
+      const race = pace.noteBehind(budget.finishedLeaves, leavesLeft, clock.now());
+      if (race) throw this.#outrun(step.name, race, pages < limitPages && rows < rowsMax);
+    }
     if (budget.rows > 0) this.#rows = budget.nextRows(sql.connection.flush());
     const compare = hasCaughtUp && !fill ? this.#comparison.advance(sql) : undefined;
+    this.#isComparing ||= compare !== undefined;
     const isReady = this.#comparison.hasPassed;
-    const done = this.#tables.reduce((sum, table) => sum + table.pages.rows, 0);
-    this.#last = { by, at: clock.now(), done };
-    return { done, reached: this.#reached(), isReady, maySwitch: isReady && hasCaughtUp, compare };
+    const progress = this.#progress(backlogs, step.done);
+    this.#last = { by, at: clock.now(), progress };
+    const maySwitch = isReady && hasCaughtUp;
+    return { ...progress, reached: this.#reached(), isReady, maySwitch, compare };
+  }
+
+  /** Number of rows that this object has found to be copied. */
+  get #copiedRows(): number {
+    return sum(this.#tables, (table) => table.rows);
+  }
+
+  /** Rows that have to be checked again are still in the copy, so `done` stays at least what it was `before`. */
+  #progress(backlogs: readonly Backlog[], before: number): MigrationProgress {
+    const done = Math.max(before, this.#copiedRows);
+    const left = (stage: MigrationStage, rows: number): MigrationProgress => {
+      return { done, stage, remaining: Math.max(0, Math.round(rows)) };
+    };
+    if (this.#fill?.hasBegun)
+      return left('indexing', (this.#copiedRows || done) - this.#fill.indexedRows);
+    if (this.#isComparing && !this.#comparison.hasPassed)
+      return left('comparing', this.#copiedRows - this.#comparison.rows);
+    return left(
+      'copying',
+      sum(backlogs, (each) => each.rowsLeft),
+    );
+  }
+
+  /** `race` counts leaves. `canGrow` is false if `transactionBytes` limits the batches, and not their time. */
+  #outrun(name: string, { ms, done, added }: Race, canGrow: boolean): Outrun {
+    const rows = this.#tables[this.#table].rowsPerLeaf;
+    return new Outrun(name, {
+      tables: this.#tables.map(({ shadow }) => shadow.plan.old.name),
+      race: { ms, done: done * rows, added: added * rows },
+      remedies: canGrow ? [RAISE_STALL_MS] : [],
+    });
   }
 
   /** Each sorted fill has two phases, staging and filling. Copying and comparing follow. */
@@ -107,33 +155,27 @@ export class OnlineCopy {
     const fill = this.#fill;
     const first = 2 * (fill ? this.shadows.indexOf(fill.shadow) : this.shadows.length);
     const work = fill ? fill.work : this.#comparison.passed;
-    return work > 0 ? (first + 1) * PHASE_SIZE + work : first * PHASE_SIZE + this.#last.done;
+    return work > 0 ? (first + 1) * PHASE_SIZE + work : first * PHASE_SIZE + this.#copiedRows;
   }
 
   /** Returns true if the batch has been all the way round. */
   #copy(sql: InternalSql, budget: BatchBudget): boolean {
     const tables = this.#tables;
-    let hasEndedPass = false;
     for (let left = tables.length; left >= 0; left--) {
       const stoppedAt = tables[this.#table].copy(sql, this.#from, budget);
       this.#from = stoppedAt ?? ALL_ROWS.low;
-      if (stoppedAt !== undefined) {
-        this.#batches++;
-        if (hasEndedPass) this.#endPass();
-        return false;
-      }
+      if (stoppedAt !== undefined) return false;
       this.#table = (this.#table + 1) % tables.length;
-      hasEndedPass ||= this.#table === 0;
     }
-    this.#batches = 0;
-    this.#earlierBatches = Number.POSITIVE_INFINITY;
     return true;
   }
+}
 
-  /** If a pass was no shorter than the one before it, writers are faster than the copy, and must wait more. */
-  #endPass(): void {
-    if (this.#batches >= this.#earlierBatches) this.#scale *= 2;
-    this.#earlierBatches = this.#batches;
-    this.#batches = 0;
-  }
+/** After a bulk DELETE, one leaf may stand for millions of rows in the shadow. Removing them ends, and is no race. */
+function isOnlyPurging({ rows, insertedRows, finishedLeaves }: BatchBudget): boolean {
+  return rows > 0 && insertedRows === 0 && finishedLeaves === 0;
+}
+
+function sum<T>(items: readonly T[], numberOf: (item: T) => number): number {
+  return items.reduce((total, item) => total + numberOf(item), 0);
 }

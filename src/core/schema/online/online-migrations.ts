@@ -16,7 +16,9 @@ import {
 import type { InternalSql } from '../../engine/index.ts';
 import { readCatalog } from '../migration/catalog.ts';
 import { forgetCopies } from '../migration/job.ts';
-import type { PreparedWork } from '../migration/schema-transaction.ts';
+import { Pace } from '../migration/pace.ts';
+import { PacedBackfill } from '../migration/paced-backfill.ts';
+import type { MigrationContext, PreparedWork } from '../migration/schema-transaction.ts';
 import { BatchBudget, type BatchSize } from './batch-budget.ts';
 import { freeSome, onlineTables } from './leftovers.ts';
 import { type CopyProgress, OnlineCopy } from './online-copy.ts';
@@ -35,8 +37,6 @@ const ENTRY_SHARE = 0.75;
 const TRANSACTION_SHARE = 0.25;
 /** Any batch writes a few pages, such as the one with its progress. */
 const PAGES_MIN = 24;
-/** No batch aims at more than this share of the migration's `stallMs`. */
-const STALL_SHARE = 0.25;
 
 const OF_ROWS: readonly number[] = [SQLITE.ERROR, SQLITE.CONSTRAINT, SQLITE.TOOBIG];
 const PREPARING: CopyProgress = { done: 0, reached: 0, isReady: false, maySwitch: false };
@@ -47,7 +47,7 @@ interface Accepted extends Pick<Limits, 'transactionBytes'> {
 }
 
 /**
- * What a leader knows of the online migrations of one database. `sql` must be in a write transaction.
+ * What a leader knows of the online migrations and backfills of one database. `sql` must be in a write transaction.
  *
  * None of it is stored. A new leader, or this one after any change of the schema, takes all rows for changed. It finds
  * the shadows by their names, and writes only what differs. So it does not matter who has led or written in between.
@@ -59,6 +59,10 @@ export class OnlineMigrations {
   /** By `keyOf` the migration. They hold for the schema cookie `#schema`, which VACUUM and restores also change. */
   readonly #copies = new Map<string, OnlineCopy>();
   #schema: number | undefined;
+  /** By the same key. They outlast changes of the schema, which could otherwise set a copy back for ever. */
+  readonly #paces = new Map<string, Pace>();
+  /** The running backfills, by namespace and name. */
+  readonly #backfills = new Map<string, PacedBackfill>();
   /** When each shadow becomes a leftover. */
   readonly #expiries = new Map<string, number>();
 
@@ -75,14 +79,15 @@ export class OnlineMigrations {
 
   /**
    * Does the next short piece of a migration's work. Returns undefined if the migration cannot run online. `growth` is
-   * the number of pages by which the database may grow. Call `forget` if the transaction does not commit. Throws
-   * MIGRATION_FAILED.
+   * the number of pages by which the database may grow. `done` is the recorded number of copied rows. Call `forget` if
+   * the transaction does not commit. Throws MIGRATION_FAILED and Outrun.
    */
   step(
     sql: InternalSql,
     request: SchemaRequest<'migrate'>,
     script: SchemaScript,
     growth: number,
+    done: number,
   ): CopyProgress | undefined {
     const { schema, change } = must(sql.connection.pin).version;
     if (schema !== this.#schema) this.#copies.clear();
@@ -101,18 +106,33 @@ export class OnlineMigrations {
           `${this.#clock.wallMs()} ${change}`,
         );
       this.#copies.set(key, copy);
-      const limitMs = stallLimit(request) * STALL_SHARE;
+      const pace = this.#paces.get(key) ?? new Pace();
+      this.#paces.set(key, pace);
       return copy.step(sql, {
+        name: request.name,
         by: request.by,
         clock: this.#clock,
         size: this.#size,
-        limitMs,
+        stallMs: stallLimit(request),
+        pace,
+        done,
         limitPages: this.#limitPages,
         compared: request.online?.compared,
       });
     } catch (error) {
       throw failureOf(request.name, shadows, error);
     }
+  }
+
+  /** Does the next transaction of a backfill, and returns the answer to the client. Throws the errors of its batches, and Outrun. */
+  backfill(context: MigrationContext, request: SchemaRequest<'batch'>): object {
+    const key = JSON.stringify([request.namespace, request.name]);
+    const backfill = this.#backfills.get(key) ?? new PacedBackfill(this.#clock);
+    // After a failure, it begins again with single batches.
+    this.#backfills.delete(key);
+    const answer = backfill.step(context, request, this.#limitPages);
+    if (!answer.complete) this.#backfills.set(key, backfill);
+    return answer;
   }
 
   /** Returns true if the shadows are there. Otherwise removes some of what is in their way, or else creates them. */
@@ -153,6 +173,7 @@ export class OnlineMigrations {
 
   forget(claim: SchemaRequest<'migrate'>): void {
     this.#copies.delete(keyOf(claim));
+    this.#paces.delete(keyOf(claim));
   }
 
   /** Does one batch of removing leftovers. Returns in how many ms there is more to do; undefined = nothing is left. */
@@ -167,7 +188,10 @@ export class OnlineMigrations {
     for (const [key, { shadows }] of this.#copies) {
       if (shadows.some((shadow) => shadow.tables.includes(leftover))) this.#copies.delete(key);
     }
-    if (this.#copies.size === 0) forgetCopies(sql);
+    if (this.#copies.size === 0) {
+      this.#paces.clear();
+      forgetCopies(sql);
+    }
     freeSome(sql, leftover, this.#budget());
     return 0;
   }

@@ -52,6 +52,8 @@ export class SortedFill {
   hasBegun: boolean;
   /** How far it has come: each step counts as 1, except that an insertion counts as its rows. */
   work = 0;
+  /** How many rows of the staging table are in the indexes, on average. */
+  indexedRows = 0;
   readonly shadow: Shadow;
   readonly #indexes: readonly IndexKeys[];
   readonly #batchPages: number;
@@ -125,6 +127,7 @@ export class SortedFill {
         if (some.length === 0) break;
         if (!this.#insert(batch, keys, some)) return false;
         rows += some.length;
+        this.indexedRows += some.length / this.#indexes.length;
         this.work += some.length - 1;
       }
     }

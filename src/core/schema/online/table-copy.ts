@@ -2,6 +2,7 @@ import { must, QuorateError, type Value } from '../../../common/base/index.ts';
 import { type InternalSql, inSavepoint, type Statement } from '../../engine/index.ts';
 import type { BatchBudget } from './batch-budget.ts';
 import { CopiedPages, type Leaf } from './copied-pages.ts';
+import { LeafCount } from './leaf-count.ts';
 import { IN_RANGE, type Shadow } from './shadow.ts';
 import { type RowRange, TableTree } from './table-tree.ts';
 
@@ -9,13 +10,44 @@ import { type RowRange, TableTree } from './table-tree.ts';
 const RANGE_LEAVES = 64;
 const RANGE_ROWS = 512;
 
+/** The part of a table that is not copied, or was written since. The rows are an estimate. */
+export interface Backlog {
+  readonly leavesLeft: number;
+  readonly rowsLeft: number;
+}
+
 /** Keeps one shadow up with its table. */
 export class TableCopy {
   readonly shadow: Shadow;
-  readonly pages = new CopiedPages();
+  readonly #pages = new CopiedPages();
+  readonly #leaves = new LeafCount();
+  /** The leaves that were read so far, and their rows. */
+  readonly #seen = { leaves: 0, rows: 0 };
 
   constructor(shadow: Shadow) {
     this.shadow = shadow;
+  }
+
+  /** Number of rows that were copied at the end of the last batch. */
+  get rows(): number {
+    return this.#pages.rows;
+  }
+
+  get rowsPerLeaf(): number {
+    return this.#seen.rows / Math.max(1, this.#seen.leaves);
+  }
+
+  noteWritten(pages: readonly number[]): void {
+    this.#pages.noteWritten(pages);
+    this.#leaves.noteWritten(pages);
+  }
+
+  backlog(sql: InternalSql): Backlog {
+    const tree = new TableTree(sql, this.shadow.plan.old.name);
+    const leaves = this.#leaves.count(tree);
+    // A leaf that SQLite has freed counts as copied until the next walk comes by.
+    const leavesLeft = Math.max(0, leaves - this.#pages.countLeaves(tree.root.page));
+    return { leavesLeft, rowsLeft: leavesLeft * this.rowsPerLeaf };
   }
 
   /**
@@ -37,7 +69,9 @@ export class TableCopy {
     const probe = compile(`select 1 from ${shadow.name} where _rowid_ ${IN_RANGE}`);
     const write = (statement: Statement, { low, high }: RowRange): boolean => {
       run(statement, [low, high, BigInt(budget.rowsLeft)]);
-      return budget.spendRows(Number(sql.connection.changes));
+      const rows = Number(sql.connection.changes);
+      if (statement !== purge) budget.insertedRows += rows;
+      return budget.spendRows(rows);
     };
     const copyRange = (range: RowRange): boolean => {
       const hasRows = run(probe, [range.low, range.high]);
@@ -71,10 +105,13 @@ export class TableCopy {
       if (last === undefined) return true;
       budget.ranges++;
       if (!copy({ low: waiting[0].low, high: last.high })) return false;
+      budget.finishedLeaves += waiting.length;
       [waiting, rows] = [[], 0];
       return true;
     };
-    const stoppedAt = this.pages.walk(tree, from, (leaf) => {
+    const stoppedAt = this.#pages.walk(tree, from, (leaf) => {
+      this.#seen.leaves++;
+      this.#seen.rows += leaf.rows;
       // A changed row counts twice, since it is deleted and inserted.
       const rowsMax = Math.min(RANGE_ROWS, budget.rowsLeft / 2);
       const fits = waiting.length < RANGE_LEAVES && rows + leaf.rows <= rowsMax;
@@ -86,7 +123,7 @@ export class TableCopy {
     });
     if (budget.rowsLeft > 0 && copyWaiting()) return stoppedAt;
     // The budget has ended inside these leaves, which the walk has counted as copied.
-    this.pages.noteWritten(waiting.map(({ page }) => page));
+    this.#pages.noteWritten(waiting.map(({ page }) => page));
     return waiting[0].low;
   }
 

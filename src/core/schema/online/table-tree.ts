@@ -57,6 +57,11 @@ export class TableTree {
     return { children: [...children, { page: last, low: next, high }], rows: 0, overflows };
   }
 
+  /** Returns the pages below a page of a table with rowids, in no particular order. */
+  children(page: number): readonly number[] {
+    return this.#parse(page, true).parsed.children;
+  }
+
   /** Reads a page of a WITHOUT ROWID table, whose interior pages have rows too. */
   readKeys(page: number): { children: readonly number[]; rows: number } {
     const { parsed, view } = this.#parse(page, false);

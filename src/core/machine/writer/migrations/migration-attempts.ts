@@ -11,7 +11,6 @@ import {
   ATTEMPTS_MAX,
   type BrokenCode,
   type BrokenStatement,
-  backfillChecksum,
   breaksOlderCode,
   brokenText,
   counts,
@@ -38,11 +37,11 @@ import { coversDatabase } from '../../../../common/rights/index.ts';
 import { InternalSql } from '../../../engine/index.ts';
 import type { LockOut } from '../../../schema/index.ts';
 import {
-  applyBatch,
   applyScript,
   findOlderClient,
   judgeWithoutRows,
   type MigrationContext,
+  Outrun,
   type PreparedWork,
   prepare,
   type Release,
@@ -144,18 +143,6 @@ export function beginColumnChange(work: SchemaWork, request: SchemaRequest<'chan
     return demandOf(work, context);
   };
   return write(work, look, false);
-}
-
-/** Runs one batch of a backfill. Unlike other migrations, it is recorded as an attempt only if it fails. */
-export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object {
-  return writeWithin(work, stallLimit(request), (sql) => {
-    const context = contextOf(work, sql, request, backfillChecksum(request.batch));
-    if (context === undefined) return { ...already(sql, request), complete: true };
-    refuseAheadOfTemplate(work, context);
-    if (request.rehearse === 'always') return demandOf(work, context);
-    context.store.reopen();
-    return applyBatch(context, request.batch);
-  });
 }
 
 /** Opens the write transaction of a migration written in code. The session keeps the connection. */
@@ -349,7 +336,7 @@ function olderCode(
   return olderParticipants(situation, entry).filter((each) => counts(each, presence));
 }
 
-function already(sql: InternalSql, { namespace, name }: MigrationClaim): object {
+export function already(sql: InternalSql, { namespace, name }: MigrationClaim): object {
   const store = new SchemaStore(sql, namespace);
   const { run = '', by = '' } = store.named(name) ?? {};
   return { outcome: 'already', name, version: store.state().version, run, by };
@@ -401,6 +388,12 @@ export function noteFailure(
     note(work, claim, (store, entry) => {
       store.job(entry).breaks(error.broken);
       SchemaStore.touch(store.sql);
+    });
+  }
+  if (error instanceof Outrun) {
+    note(work, claim, (store, entry) => {
+      store.job(entry).outrun(error.why);
+      recordFailure(store, entry, { reason: error.why, isLate: false }, state.clock.wallMs());
     });
   }
   if (!MIGRATION_FAILURES.has(reason.code) && job.stop !== 'timeout') return;

@@ -1,10 +1,4 @@
-import {
-  assert,
-  failure,
-  LIMITS,
-  QuorateError,
-  type RequestFailure,
-} from '../../../../common/base/index.ts';
+import { assert, failure, LIMITS, QuorateError } from '../../../../common/base/index.ts';
 import {
   MIGRATION_FAILURES,
   type MigrationClaim,
@@ -21,6 +15,7 @@ import {
   inheritOlderReleases,
   leave,
   NeedsActions,
+  Outrun,
   programUpTo,
   pruneRegistrations,
   register,
@@ -35,7 +30,6 @@ import type { MachineParts } from '../parts.ts';
 import type { WriterJob } from '../writer-session.ts';
 import { holdIfCancelled } from './cancelled-migration.ts';
 import {
-  batch,
   begin,
   beginColumnChange,
   forEachTemplate,
@@ -44,7 +38,7 @@ import {
   reasonOf,
   recordFailure,
 } from './migration-attempts.ts';
-import { migrateOrCopy } from './online-attempts.ts';
+import { batch, migrateOrCopy } from './online-attempts.ts';
 import { SchemaParticipants } from './schema-participants.ts';
 import { requireSchemaRights, rightsOf } from './schema-rights.ts';
 import { type SchemaWork, write, writeWithin } from './schema-work.ts';
@@ -119,7 +113,8 @@ export class MigrationExecutor {
     } catch (error) {
       if (!isAttempt) return state.fail(job, explain(job, connection, state, error));
       const reason = reasonOf(work, request, error);
-      logFailure(work, request.name, reason);
+      if (MIGRATION_FAILURES.has(reason.code) || error instanceof Outrun)
+        logFailure(work, request.name, reason.message);
       if (op !== 'begin') noteFailure(work, request, error, reason, op === 'batch');
       return state.fail(job, reason);
     } finally {
@@ -202,14 +197,9 @@ export class MigrationExecutor {
   }
 }
 
-/** Has the node log a migration that has failed. One that only has to wait is not logged. */
-function logFailure(
-  { state, database }: SchemaWork,
-  name: string,
-  { code, message }: Pick<RequestFailure, 'code' | 'message'>,
-): void {
-  if (!MIGRATION_FAILURES.has(code)) return;
-  state.port.post({ kind: 'migration-failed', database: database.name, name, reason: message });
+/** Has the node log a migration that has failed. */
+function logFailure({ state, database }: SchemaWork, name: string, reason: string): void {
+  state.port.post({ kind: 'migration-failed', database: database.name, name, reason });
 }
 
 function isInMemory(request: SchemaRequest): request is InMemory {
@@ -343,7 +333,7 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
     case 'failed': {
       const entry = store.registered(request.manifest).entry(request.name);
       if (entry !== undefined) recordFailure(store, entry, request, nowMs);
-      logFailure(work, request.name, { code: 'MIGRATION_FAILED', message: request.reason });
+      logFailure(work, request.name, request.reason);
       return { noted: entry !== undefined };
     }
     case 'tried': {
@@ -354,7 +344,7 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
       store.job(entry).tried(manifest, { outcome, text, at: nowMs, ms, outageMs });
       if (failed !== undefined && store.job(failed).attempts.error !== text) {
         store.job(failed).failedDryRun(text);
-        logFailure(work, failing, { code: 'MIGRATION_FAILED', message: text });
+        logFailure(work, failing, text);
       }
       for (const large of online.flatMap((each) => program.entry(each) ?? [])) {
         if (!store.job(large).isOnline && !store.named(large.name)) store.job(large).putOnline();

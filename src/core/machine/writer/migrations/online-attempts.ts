@@ -1,6 +1,7 @@
 import { failureOf, QuorateError } from '../../../../common/base/index.ts';
 import {
   ATTEMPTS_MAX,
+  backfillChecksum,
   DRY_RUN_MS,
   inLine,
   type SchemaRequest,
@@ -17,7 +18,15 @@ import {
   SchemaStore,
   whyNotOnline,
 } from '../../../schema/index.ts';
-import { contextOf, migrate, note, reasonOf, refuseAheadOfTemplate } from './migration-attempts.ts';
+import { demandOf } from './dry-run-first.ts';
+import {
+  already,
+  contextOf,
+  migrate,
+  note,
+  reasonOf,
+  refuseAheadOfTemplate,
+} from './migration-attempts.ts';
 import { type SchemaWork, writeWithin } from './schema-work.ts';
 
 type Request = SchemaRequest<'migrate'>;
@@ -30,10 +39,22 @@ const TOO_MUCH = new Set(['MIGRATION_STALL', 'MIGRATION_TOO_LARGE']);
 /** The answer that makes the client ask again. */
 const COPYING = { outcome: 'begun', complete: false, done: 0 };
 
-/** Returns what this leader knows of the online migrations of the request's database. */
+/** Returns what this leader knows of the online migrations and backfills of the request's database. */
 export function onlineOf({ state, database }: SchemaWork): OnlineMigrations {
   database.online ??= new OnlineMigrations(state.clock, state.limits, state.members);
   return database.online;
+}
+
+/** Runs one batch of a backfill. Unlike other migrations, it is recorded as an attempt only if it fails. */
+export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object {
+  return writeWithin(work, stallLimit(request), (sql) => {
+    const context = contextOf(work, sql, request, backfillChecksum(request.batch));
+    if (context === undefined) return { ...already(sql, request), complete: true };
+    refuseAheadOfTemplate(work, context);
+    if (request.rehearse === 'always') return demandOf(work, context);
+    context.store.reopen();
+    return onlineOf(work).backfill(context, request);
+  });
 }
 
 /** Applies a migration that is written as an SQL script, or does one batch if it runs online. */
@@ -93,6 +114,7 @@ function copySome(work: SchemaWork, request: Request) {
       request,
       schemaScript(request.sql, request.lenient),
       growth,
+      store.job(entry).progress.done,
     );
     if (progress === undefined) store.job(entry).forgetOnline();
     else store.job(entry).putOnline(progress);

@@ -35,13 +35,16 @@ export function fillChange(
   const { sql } = store;
   const stale = objectSql(change, 'stale');
   const verify = `select count(*) from ${quoteIdentifier(change.table)} where ${isUnfilled(change)}`;
-  const isBehind = asStep(sql, change, () => {
+  const left = asStep(sql, change, () => {
     const first = `select stale_rowid from ${stale} order by stale_rowid limit ${STALE_ROWS}`;
     fillRows(sql, change, `rowid in (${first})`);
     sql.rows(`delete from ${stale} where stale_rowid in (${first})`);
-    return sql.has(`select 1 from ${stale} limit 1`);
+    return sql.count(`select count(*) from ${stale}`);
   });
-  if (isBehind) return { complete: false, rows: 0, done: store.job(entry).progress.done };
+  if (left > 0) {
+    const { done } = store.job(entry).progress;
+    return { complete: false, rows: 0, done, lag: { passed: STALE_ROWS, left } };
+  }
   const report = runBackfill(store, entry, { ...batch, verify }, (after, upto) =>
     fillRange(sql, change, after, upto),
   );

@@ -1,0 +1,34 @@
+/**
+ * What a migration that runs in batches is doing. An online migration copies rows, adds them to its new indexes, and
+ * compares the copy with the table. A backfill is 'repeating' after its `verify` query has found rows that are left.
+ */
+export type MigrationStage = 'copying' | 'indexing' | 'comparing' | 'repeating';
+
+/** How far a backfill or an online migration has come. */
+export interface MigrationProgress {
+  /** Number of rows that a backfill has changed in its current pass over the table, or that an online migration has copied. */
+  readonly done: number;
+  /** Missing during the first pass of a backfill, and if the leader runs 0.6.0 or older. */
+  readonly stage?: MigrationStage | undefined;
+  /** Estimated number of rows that are left in this stage. For 'repeating', the number that `verify` has last counted. */
+  readonly remaining?: number | undefined;
+}
+
+/** Returns a phrase such as "500 rows copied online, about 200 left to compare". `verb` is for progress without a stage. */
+export function progressText({ done, stage, remaining }: MigrationProgress, verb: string): string {
+  switch (stage) {
+    case 'copying':
+      return `${done} rows copied online, about ${remaining} left to copy or check`;
+    case 'indexing':
+      return `${done} rows copied online, about ${remaining} left to index`;
+    case 'comparing':
+      return `${done} rows copied online, about ${remaining} left to compare`;
+    case 'repeating':
+      return (
+        `${done} rows backfilled in this pass, after the previous one left ${remaining}. ` +
+        'It repeats for as long as other writes leave rows to fill'
+      );
+    default:
+      return `${done} rows ${verb}`;
+  }
+}
