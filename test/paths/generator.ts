@@ -25,6 +25,7 @@ export class Generator {
   readonly #names: HardNames;
   readonly #hugeShare: number;
   readonly #hasRowid: boolean;
+  readonly #hasTextKey: boolean;
   readonly hasSearch: boolean;
   readonly hasPlaces: boolean;
   /** Whether the changed rows of `item` are logged. */
@@ -40,6 +41,7 @@ export class Generator {
     this.#names = new HardNames(seed, ['part', 'note', 'place'], ['factor', 'body', 'amount']);
     this.#hugeShare = hugeShare;
     this.#hasRowid = this.chance(0.75);
+    this.#hasTextKey = seed % 3 === 0;
     this.hasSearch = this.chance(0.4);
     this.hasPlaces = this.chance(0.4);
     this.isLogged = this.chance(0.4);
@@ -95,6 +97,7 @@ export class Generator {
       'create table audit (what, size)',
       ...this.#maybe(0.4, 'create index item_by_n on item (n, factor)'),
       ...this.#maybe(0.2, 'create index item_by_body on item (body) where n > 100'),
+      ...(this.#hasTextKey ? ['create index item_by_key on item (quorate_search_key(body))'] : []),
       'create index single_part on part (-id) where amount = 1 and item = 2',
       ...(this.hasSearch ? ['create virtual table note using fts5 (body)'] : []),
       ...(this.hasPlaces ? ['create virtual table place using rtree (id, x0, x1)'] : []),
@@ -177,6 +180,7 @@ export class Generator {
       () => [`update ${or} item set n = n % 97 + id * 100 % 7 where n > 200`],
       () => [`update ${or} item set id = id + factor where id > ? and id < 30`, this.#id()],
       () => ['update item set body = ? where id = ?', this.#text(), this.#id()],
+      () => ["update item set n = n + 1 where id = ? and body regexp '^w1'", this.#id()],
       () => ["update item set n = n + 1, body = body || '.' where id <= ?", this.#id()],
       () => [
         "update item set n = n + 1, factor = json_extract(iif(id = ?, '{', '2'), '$')",
@@ -235,6 +239,9 @@ export class Generator {
       () => ['select * from item where id = ?', this.#id()],
       () => ['select id, n, length(body) from item order by n, id'],
       () => ['select count(*), sum(n), max(body) from item'],
+      () => [
+        "select id, quorate_casefold('É' || body), body regexp 'w1\\d? w2' from item order by id",
+      ],
       () => ['select id, length(body || body) from item order by id'],
       () => [
         'select id from item where body like ? order by id',

@@ -1,6 +1,7 @@
 // Plain SQLite, from its own JavaScript binding, which says what each statement must do.
 import { createHash } from 'node:crypto';
 import sqlite3, { type Database } from '@sqlite.org/sqlite-wasm';
+import { withTextFunctions } from '../support/text-functions.ts';
 
 const library = await sqlite3();
 library.config.warn = () => undefined;
@@ -32,7 +33,7 @@ export function describeRows(rows: readonly Iterable<unknown>[]): string {
 export const isWrite = ({ sql }: Call): boolean => /^(?:insert|update|delete)/.test(sql);
 
 export class Oracle {
-  readonly #database: Database = new library.oo1.DB(':memory:', 'c');
+  readonly #database: Database = withTextFunctions(new library.oo1.DB(':memory:', 'c'));
   readonly #dump: readonly string[];
   /** total_changes() when the current session began. */
   #totalBefore = 0;

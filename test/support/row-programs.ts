@@ -39,7 +39,17 @@ const RARE_VALUES = [
   '1e300',
   "printf('%.5000c', 'x')",
 ];
-const EXPRESSIONS = ["a || '-' || b", 'a + 1', 'lower(b)', "b = 'a'", 'c', 'typeof(c)', 'id * 2'];
+const EXPRESSIONS = [
+  "a || '-' || b",
+  'a + 1',
+  'lower(b)',
+  "b = 'a'",
+  'c',
+  "quorate_search_key('É' || b)",
+  'quorate_casefold(c)',
+  'typeof(c)',
+  'id * 2',
+];
 const STEPS = 14;
 
 export function rowProgram(seed: number): RowProgram {

@@ -58,6 +58,8 @@ export async function scheduledBackups(site) {
     (existsSync(to) ? readdirSync(to) : []).filter((name) => /^\d[^.]*$/.test(name));
   await site.withNode('data', { address, backup: { everyMs: 2_000, to, keep: 2 } }, async (db) => {
     await addNotes(db, 5);
+    await db.executeMultiple(`CREATE TABLE place (name TEXT); INSERT INTO place VALUES ('Łódź');
+      CREATE UNIQUE INDEX place_name ON place (quorate_search_key(name))`);
     // The third backup from now began after the writes, and makes the node remove an older one.
     const before = finished();
     const later = new Set();
@@ -67,5 +69,10 @@ export async function scheduledBackups(site) {
     });
   });
   await site.run('restore', '--dir', 'restored', '--address', address, to);
-  await site.withNode('restored', { address }, (db) => expectNotes(db, 5));
+  await site.withNode('restored', { address }, async (db) => {
+    await expectNotes(db, 5);
+    const sql =
+      "SELECT name FROM place WHERE quorate_search_key(name) = 'lodz' AND name REGEXP '(?i)^łó'";
+    assert.equal((await db.first(sql)).name, 'Łódź');
+  });
 }

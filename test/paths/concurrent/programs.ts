@@ -59,6 +59,8 @@ export function generateSchema(random: Random): Schema {
         parent any ${parent}, doc text default '{}') ${isStrict ? 'strict' : suffix}`,
     );
     if (random.float() < 0.5) statements.push(`create index ${name}_n on ${name} (n)`);
+    if (random.float() < 0.3)
+      statements.push(`create unique index ${name}_tag on ${name} (quorate_casefold(tag))`);
     if (random.float() < 0.4) {
       statements.push(
         `create trigger ${name}_log after update of n on ${name} begin insert into audit (what) values (new.id || ':' || new.n); end`,
@@ -88,7 +90,8 @@ export function generateOperation(random: Random, { tables }: Schema, last: numb
   const key = keyOf(hasTextKey);
   const fresh = hasTextKey ? `new${++names}` : null;
   const parent = at > 0 && random.float() < 0.5 ? keyOf(tables[at - 1].hasTextKey) : null;
-  const tag = random.float() < 0.5 ? null : `tag${randomBelow(random, 6)}`;
+  const tag =
+    random.float() < 0.5 ? null : `${pick(random, ['täg', 'TÄG'])}${randomBelow(random, 6)}`;
   const insert = `insert into ${t} (id, n, tag, parent) values (?, ?, ?, ?)`;
   const of = (sql: string, args: Argument[] = [], reading: Reading = 'all'): Operation => ({
     sql,
@@ -120,6 +123,7 @@ export function generateOperation(random: Random, { tables }: Schema, last: numb
     of(`delete from ${t} where id = ?`, [key]),
     of(`select count(*), max(id) from ${t}`),
     of(`select n, id from ${t} order by n, id`, [], pick(random, ['first', 1, 3, 100])),
+    of(`select n from ${t} where quorate_casefold(tag) = quorate_casefold(?) order by id`, [tag]),
     of(`select n from ${t} where tag like ? order by id`, [`%${last % 6}`]),
     of(`select doc ->> '$.a' from ${t} where id = ?`, [key]),
     of('select last_insert_rowid() > 0'),

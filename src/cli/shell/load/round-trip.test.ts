@@ -30,6 +30,16 @@ function asFromD1(dump: string): string {
   return `PRAGMA defer_foreign_keys=TRUE;\n${dump.split('\n').slice(2, -2).join('\n')}`;
 }
 
+test('a dump keeps an index and a generated column on text keys', async () => {
+  const schema = `CREATE TABLE t (name, key AS (quorate_search_key(name)) STORED);
+    CREATE UNIQUE INDEX i ON t (quorate_casefold(name)); INSERT INTO t VALUES ('Łódź');`;
+  const { text: dump } = await world.run('keys', `${schema}\n.dump`);
+  const loaded = await world.run('loaded-keys', `${dump}SELECT key FROM t;`);
+  expect(loaded).toMatchObject({ error: '', text: expect.stringContaining('lodz') });
+  const { error } = await world.run('loaded-keys', "INSERT INTO t VALUES ('ŁÓDŹ');");
+  expect(error).toContain('UNIQUE constraint failed');
+});
+
 test.skipIf(!hasSqlite3).each(SEEDS)(
   'a generated database goes from the sqlite3 program through Quorate and back unchanged: seed %i',
   async (seed) => {

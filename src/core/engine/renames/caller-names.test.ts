@@ -252,7 +252,10 @@ const DISTURBANCES = [
 it.each(Array.from({ length: SCHEMAS }, (_, i) => FIRST_SEED + i))(
   'old names, new names and either give the answers of unrenamed databases: seed %i',
   (seed) => {
-    const schema = ordinarySchema(seed, { without: ['fts5 external content'] });
+    const ordinary = ordinarySchema(seed, { without: ['fts5 external content'] });
+    // Expression indexes and generated columns also get a function that is not SQLite's own.
+    const lower = seed % 3 === 0 ? 'lower(' : 'quorate_search_key(';
+    const schema = { ...ordinary, sql: ordinary.sql.replaceAll('lower(', lower) };
     const { original } = schema;
     const table = seed % 2 === 0 ? original.table : 'moved';
     const spellings = { old: original, new: { table, column: 'title' } };

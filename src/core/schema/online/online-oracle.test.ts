@@ -70,6 +70,8 @@ class Drawing {
         'late',
         'id',
         'upper(u)',
+        'quorate_casefold(u)',
+        "quorate_search_key('Ł' || a)",
         'a + b',
         'cast(a as text)',
       );
