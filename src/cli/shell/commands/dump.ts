@@ -14,7 +14,7 @@ import {
 import { UsageError } from '../../../settings/index.ts';
 import { literalRows } from '../load/exact-values.ts';
 import { computedColumns, fts5Command, indexedRows } from '../load/external-index.ts';
-import { hasHiddenRowids } from '../load/rowids.ts';
+import { hasHiddenRowids, mayReferTo } from '../load/rowids.ts';
 import { columnNames, countRows } from '../load/tables.ts';
 import type { ShellSession } from '../shell-session.ts';
 import { withSemicolon } from './schema.ts';
@@ -26,14 +26,14 @@ const OPTIONS = ['--data-only', '--nosys', '--preserve-rowids', '--newlines'];
 const FLUSH_LENGTH = 64 * 1024;
 /** Matches Quorate's internal tables, such as the migration history, which users cannot write and dumps omit. */
 const INTERNAL_NAME = /^__quorate_/i;
-const HAS_VIRTUAL_TABLE = "SELECT 1 FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
+const VIRTUAL_TABLES = "SELECT name, sql FROM sqlite_schema WHERE type = 'table' AND rootpage = 0";
 
 /**
  * The tables whose rowids a dump writes, since a virtual table may refer to any table's rows by them. With 'all', the loader
- * can take an index as it is. Other dumps may add rows to existing tables, where rowids would collide, so they write only
- * those that would change in an empty table.
+ * can take an index as it is. Other dumps may add rows to existing tables, where rowids would collide. So they write only
+ * those that would change in an empty table, and that one of the listed virtual tables may refer to.
  */
-type NumberedTables = 'all' | 'with gaps' | 'none';
+type NumberedTables = 'all' | readonly Pick<SchemaObject, 'name' | 'sql'>[];
 
 interface SchemaObject {
   readonly type: string;
@@ -92,10 +92,8 @@ class Dump {
   ): Promise<NumberedTables> {
     if (hasSchema && virtual.length > 0) return 'all';
     // With --data-only, an index with external content is filled anew in the target.
-    const isNeeded = hasSchema
-      ? (await this.#connection.first(HAS_VIRTUAL_TABLE)) !== undefined
-      : virtual.some(({ sql }) => fts5ContentOption(sql) === undefined);
-    return isNeeded ? 'with gaps' : 'none';
+    if (!hasSchema) return virtual.filter(({ sql }) => fts5ContentOption(sql) === undefined);
+    return await this.#connection.query<Pick<SchemaObject, 'name' | 'sql'>>(VIRTUAL_TABLES);
   }
 
   async #table(
@@ -111,12 +109,15 @@ class Dump {
 
   async #needsRowids(table: string, numbered: NumberedTables): Promise<boolean> {
     const connection = this.#connection;
-    if (numbered === 'none' || !(await hasHiddenRowids(connection, table))) return false;
-    if (numbered === 'all') return true;
+    if (numbered === 'all') return await hasHiddenRowids(connection, table);
+    if (numbered.length === 0 || !(await hasHiddenRowids(connection, table))) return false;
     const rowid = await this.#rowidName(table, await columnNames(connection, table));
     if (rowid === undefined) return false;
     const gaps = `SELECT min(${rowid}) <> 1 OR max(${rowid}) <> count(*) AS found FROM ${quoteIdentifier(table)}`;
-    return (await connection.first<{ found: number | null }>(gaps))?.found === 1;
+    if ((await connection.first<{ found: number | null }>(gaps))?.found !== 1) return false;
+    for (const index of numbered)
+      if (await mayReferTo(connection, index, table, rowid)) return true;
+    return false;
   }
 
   async #statistics(name: string): Promise<void> {

@@ -4,16 +4,10 @@ import {
   writeShadowTables,
 } from '../../../client/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
-import {
-  fts5Option,
-  plainIdentifier,
-  ROWID_NAMES,
-  sameName,
-  tablesBehind,
-} from '../../../common/sql/index.ts';
+import { fts5Option, plainIdentifier, ROWID_NAMES, sameName } from '../../../common/sql/index.ts';
 import type { ExternalIndex } from '../../../host/index.ts';
 import type { KeptRowids } from './rowids.ts';
-import { columnNames, countRows } from './tables.ts';
+import { columnNames, contentTables, countRows } from './tables.ts';
 
 /** The errors of a leader that does not let this client write to shadow tables, and that of a damaged index. */
 const NOT_LOADED = ['FORBIDDEN', 'NOT_SUPPORTED', 'SQLITE_ERROR', 'SQLITE_CORRUPT'];
@@ -61,10 +55,7 @@ export async function keepsNumbers(
   rowids: KeptRowids,
 ): Promise<boolean> {
   if (content === '') return await rowids.areKept(connection);
-  const schema = await connection.query<{ type: string; name: string; sql: string }>(
-    "SELECT type, name, sql FROM sqlite_schema WHERE type IN ('table', 'view')",
-  );
-  const tables = tablesBehind(content, schema);
+  const tables = await contentTables(connection, content);
   const isTable = tables.some((table) => sameName(table, content));
   if (isTable && (await readableColumns(connection, content)).some((each) => sameName(each, key)))
     return true;

@@ -1,5 +1,14 @@
 import type { Executor } from '../../../client/index.ts';
-import { foldCase, insertTarget, quoteIdentifier, ROWID_NAMES } from '../../../common/sql/index.ts';
+import { QuorateError } from '../../../common/base/index.ts';
+import {
+  foldCase,
+  fts5ContentOption,
+  insertTarget,
+  quoteIdentifier,
+  ROWID_NAMES,
+  sameName,
+} from '../../../common/sql/index.ts';
+import { contentTables } from './tables.ts';
 
 /** Finds an ordinary table with rowids, unless it has an INTEGER PRIMARY KEY. Any other primary key has an index. */
 const HIDDEN_ROWID = `SELECT 1 FROM pragma_table_list(?1) WHERE schema = 'main' AND type = 'table' AND NOT wr
@@ -11,6 +20,27 @@ export async function hasHiddenRowids(connection: Executor, table: string): Prom
   return (await connection.first(HIDDEN_ROWID, [table])) !== undefined;
 }
 
+/** Whether a virtual table may refer to the rows of a table by their `rowid`: it names that table, or has one of the numbers. */
+export async function mayReferTo(
+  connection: Executor,
+  virtual: { readonly name: string; readonly sql: string },
+  table: string,
+  rowid: string,
+): Promise<boolean> {
+  const content = fts5ContentOption(virtual.sql);
+  if (content)
+    return (await contentTables(connection, content)).some((each) => sameName(each, table));
+  const shared = `SELECT 1 FROM ${quoteIdentifier(virtual.name)} AS own
+    WHERE EXISTS (SELECT 1 FROM ${quoteIdentifier(table)} AS other WHERE other.${rowid} = own.rowid) LIMIT 1`;
+  try {
+    return (await connection.first(shared)) !== undefined;
+  } catch (error) {
+    // Some virtual tables cannot list their rows, such as a contentless index with columnsize=0.
+    if (error instanceof QuorateError && error.code === 'SQLITE_ERROR') return true;
+    throw error;
+  }
+}
+
 /** Knows which tables have the rowids that they had in the source of a dump. */
 export class KeptRowids {
   /** The tables that the dump has filled, and whether its INSERTs name the rowid. */
@@ -18,7 +48,8 @@ export class KeptRowids {
 
   /** Notes an INSERT into a table, whose name is folded. */
   note(table: string, insert: string): void {
-    if (this.#filled.has(table)) return;
+    // Python creates a virtual table with an INSERT into sqlite_master.
+    if (this.#filled.has(table) || table.startsWith('sqlite_')) return;
     const columns = insertTarget(insert)?.columns;
     this.#filled.set(
       table,

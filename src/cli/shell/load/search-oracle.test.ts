@@ -169,6 +169,16 @@ test('shadow tables are read-only again after a load', async () => {
   expect(error).toContain('search_data may not be modified');
 });
 
+test('a contentless index loads from a dump that says sqlite_master, as those of Python do', async () => {
+  const tables = TABLES.replace('content = post', "content = ''");
+  const { text } = await world.run('master', `${tables}${TRIGGER}${ROWS}.dump`);
+  const dump = text.replace('INTO sqlite_schema', 'INTO sqlite_master');
+  expect(await world.run('master-copy', dump + searchIn('search'))).toEqual({
+    text: 'apple|1\n',
+    error: '',
+  });
+});
+
 test('a damaged index is refused', async () => {
   const { text } = await world.run('damaged', `${TABLES}${ROWS}${REBUILD}.dump`);
   const lacking = text.replace(/^INSERT INTO search_data VALUES\(\d{3,},.*$/m, '');
@@ -201,6 +211,33 @@ describe('a table with a text key', () => {
     const { text } = await world.run('added', source);
     const target = `${TEXT_KEY}UPDATE post SET id = upper(id), body = 'other';${index}`;
     expect(await world.run('added-copy', target + text + searchIn('search'))).toEqual(FOUND);
+  });
+
+  test.each([
+    ['post', 'other', 'fts5(body, content = other)', ''],
+    ['post', 'empty', 'fts5(body)', ''],
+    ['--data-only', 'empty', 'fts5(body)', ''],
+    ['--data-only', 'boxes', 'rtree(id, x0, x1)', 'INSERT INTO search VALUES(100, 1, 2);'],
+  ])(
+    'can be added to other rows with .dump %s, if the index is not its own: %s',
+    async (option, kind, module, fill) => {
+      const name = `${option.replaceAll('-', '')}-${kind}`;
+      const schema = `${TEXT_KEY.replace('post', '"post"')}
+      CREATE TABLE other(body); CREATE VIRTUAL TABLE search USING ${module};`;
+      const { text } = await world.run(name, `${schema}${GAP}${fill}\n.dump ${option}`);
+      const merge = `${schema}UPDATE post SET id = upper(id);${text}SELECT count(*) FROM post;`;
+      expect(await world.run(`${name}-copy`, merge)).toEqual({ text: '5\n', error: '' });
+    },
+  );
+
+  test.each([
+    ['external', 'content = post'],
+    ['unlisted', "content = '', columnsize = 0"],
+  ])('keeps its rowids in .dump post for an index that is %s', async (name, options) => {
+    const index = JOINED.replace('body', `body, ${options}`);
+    const { text } = await world.run(name, `${TEXT_KEY}${GAP}${index}${FILL}\n.dump post`);
+    const restore = `DROP TABLE post;${text}${searchIn('search')}`;
+    expect(await world.run(name, restore)).toEqual(FOUND);
   });
 
   test('is indexed anew if a dump of 0.6.0 lists it in the order of an index', async () => {

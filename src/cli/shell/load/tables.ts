@@ -1,5 +1,5 @@
 import type { Executor } from '../../../client/index.ts';
-import { quoteIdentifier } from '../../../common/sql/index.ts';
+import { quoteIdentifier, tablesBehind } from '../../../common/sql/index.ts';
 
 /** Returns the columns that an INSERT without a column list fills. */
 export async function columnNames(connection: Executor, table: string): Promise<string[]> {
@@ -12,4 +12,12 @@ export async function countRows(connection: Executor, table: string): Promise<nu
     `SELECT count(*) AS n FROM ${quoteIdentifier(table)}`,
   );
   return n;
+}
+
+/** Returns the table that a full-text index names as its content, or the tables behind that view. */
+export async function contentTables(connection: Executor, content: string): Promise<string[]> {
+  const schema = await connection.query<{ type: string; name: string; sql: string }>(
+    "SELECT type, name, sql FROM sqlite_schema WHERE type IN ('table', 'view')",
+  );
+  return tablesBehind(content, schema);
 }
