@@ -34,9 +34,9 @@ function setUp() {
     return node.committed;
   };
   /** Returns where a transaction runs, and for how long it has held the write lock to find that out. */
-  const grant = async (index = commit()): Promise<[place: string, waitedMs: number]> => {
+  const grant = async (): Promise<[place: string, waitedMs: number]> => {
     const grantedAt = clock.now();
-    const caughtUp = await clock.until(watch.forGrant(GRANT, index));
+    const caughtUp = await clock.until(watch.forGrant(GRANT, commit()));
     return [caughtUp === undefined ? 'leader' : 'here', clock.now() - grantedAt];
   };
   const sleep = (ms: number) => clock.until(pause(clock, ms));
@@ -44,16 +44,17 @@ function setUp() {
 }
 
 test('a lagging node is waited for once, and is used again when it keeps up', async () => {
-  const { node, watch, grant, sleep } = setUp();
+  const { clock, node, watch, grant, sleep } = setUp();
   expect(await grant()).toEqual(['here', 1]);
   node.applyMs = SLOW_MS;
   expect(await grant()).toEqual(['leader', LAGGING_MS]);
   expect(watch.isBehind).toBe(true);
   await sleep(SLOW_MS);
   expect(watch.isBehind).toBe(false);
-  // Having the data of a quiet cluster is no evidence that the node keeps up.
+  // Having the data of a quiet cluster is no evidence that the node keeps up. Its proof still saves a round trip.
   node.applyMs = 1;
-  expect(await grant(node.committed)).toEqual(['here', 0]);
+  const index = node.committed;
+  expect(await clock.until(watch.forGrant(GRANT, index))).toEqual({ proof: { term: 3, index } });
   await sleep(SLOW_MS);
   expect(await grant()).toEqual(['leader', 0]);
   await sleep(2);

@@ -34,14 +34,15 @@ export class LagWatch {
 
   /**
    * Returns undefined unless the node has applied `index`, at which a remote leader has granted the write lock. Other
-   * writers wait meanwhile, so a lagging node gets no time at all. It is still asked, to find out when it keeps up again.
+   * writers wait meanwhile, so a lagging node gets no time to apply it. It is still asked, to find out when it keeps up again.
+   * If it has the data already, its answer is awaited, since a proof from the leader would hold the lock for longer.
    */
   async forGrant(
     grant: Grant,
     index: LogIndex,
   ): Promise<{ readonly proof: Proof | undefined } | undefined> {
     const answered = this.#catchUp(grant, index);
-    const reached = this.#isLagging ? undefined : await answered;
+    const reached = this.#isLagging && this.#node.applied < index ? undefined : await answered;
     if (reached === undefined) return this.#hasApplied(index) ? { proof: undefined } : undefined;
     return { proof: reached === 0 ? undefined : { term: grant.term, index } };
   }
