@@ -13,6 +13,14 @@ test.each([
   ["with --join '[::1]:9001'", "with QUORATE_JOIN='[::1]:9001'"],
   ['add --start bootstrap on one node', 'add QUORATE_START=bootstrap on one node'],
   ['with --key-file FILE --encrypt', 'with QUORATE_KEY_FILE=FILE QUORATE_ENCRYPT=1'],
+  [
+    '--failure-domain N --dqlite-reads linearizable',
+    'QUORATE_FAILURE_DOMAIN=N QUORATE_DQLITE_READS=linearizable',
+  ],
+  [
+    'with --s3-endpoint https://storage.example.com, and',
+    'with QUORATE_S3_ENDPOINT=https://storage.example.com, and',
+  ],
   ['or lower --memory (memoryBytes)', 'or lower QUORATE_MEMORY'],
   ['set the region (--s3-region, AWS_REGION)', 'set the region (QUORATE_S3_REGION, AWS_REGION)'],
   [

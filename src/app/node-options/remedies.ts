@@ -10,9 +10,9 @@ const BY_FLAG = new Map(FLAG_NAMES.map((names) => [names.flag, names]));
 
 /** A suggested command has flags of its own, up to the end of its clause. Only `quorate start` has those of a node. */
 const COMMAND = /\bquorate (?!start\b)[a-z](?:(?![.,;:] |[)"\n]).)*/;
-/** Our messages put only such values behind a flag: a word with a digit or colon, a placeholder, or one of a few choices. */
+/** Our messages put only such values behind a flag: a URL, a word with a digit, a placeholder, or one of a few choices. */
 const VALUE =
-  /'[^']*'|[\w.,:[\]-]*\d\w*|[A-Z][A-Z:-]*[A-Z]\b|(?:on|off|bootstrap|wait|write|read|lease|manual)\b(?! (?:the|a|all|exactly) )/;
+  /'[^']*'|https?:\/\/\S*\w|[\w.,:[\]-]*\d\w*|[A-Z][A-Z:-]*[A-Z]\b|(?:N|on|off|bootstrap|wait|write|read|linearizable|lease|manual)\b(?! (?:the|a|all|exactly) )/;
 const FLAG = new RegExp(`(?<![\\w-])(--[a-z][a-z0-9-]*)(?: (${VALUE.source}))?`, 'g');
 /** An option as it is written in JavaScript, perhaps with its value. */
 const OPTION = /([a-z]\w*)(?:\.\w+)?(?:: (?:true|'\w+'))?/.source;
