@@ -41,6 +41,7 @@ export {
   clusterSettingsOf,
   consistencyOf,
   type Environment,
+  NODE_ONLY,
   type NodeSettings,
   TLS_FILES,
   variablesOf,

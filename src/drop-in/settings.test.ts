@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { settingsOf } from './settings.ts';
+import { refuseLateVariables, settingsOf } from './settings.ts';
 
 const SERVERS = { QUORATE_SERVERS: 'a:1' };
 const NODE = { QUORATE_DIR: 'data', QUORATE_ADDRESS: 'b:1' };
@@ -46,4 +46,13 @@ test.for([
   [{ ...NODE, QUORATE_ENCRYPT: 'no' }, 'QUORATE_ENCRYPT must be 1 or 0'],
 ] as const)('%j is refused', ([environment, message]) => {
   expect(() => settingsOf(environment)).toThrow(message);
+});
+
+test('a variable that only tunes a node may come too late for a client, but not for a node', () => {
+  const setLate = (first: Record<string, string>, late: Record<string, string>) => () =>
+    refuseLateVariables(settingsOf(first), { ...first, ...late });
+  const memory = { QUORATE_MEMORY: '64MiB' };
+  expect(setLate(SERVERS, memory)).not.toThrow();
+  expect(setLate(NODE, memory)).toThrow('QUORATE_MEMORY was set after');
+  expect(setLate(SERVERS, { QUORATE_BACKUP_TO: 'backups' })).toThrow('QUORATE_BACKUP_TO was set');
 });

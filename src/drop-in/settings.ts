@@ -3,6 +3,7 @@ import {
   clusterSettingsOf,
   consistencyOf,
   type Environment,
+  NODE_ONLY,
   NODE_VARIABLES,
   variablesOf,
 } from '../app/index.ts';
@@ -44,13 +45,18 @@ export function namesCluster(environment: Environment): boolean {
   );
 }
 
-/** A node that has started before the application loaded its `.env` would lack its backups or its encryption. */
-export function refuseLateVariables({ variables }: Settings, environment: Environment): void {
+/**
+ * A node that has started before the application loaded its `.env` would lack its backups or its encryption. A client
+ * needs none of the variables that only tune a node, whenever they are set.
+ */
+export function refuseLateVariables({ node, variables }: Settings, environment: Environment): void {
   const now = variablesOf(environment);
-  const late = NODE_VARIABLES.find(({ variable }) => variable in now && !(variable in variables));
+  const late = NODE_VARIABLES.map(({ variable }) => variable)
+    .filter((name) => node !== undefined || NODE_ONLY.includes(name))
+    .find((name) => name in now && !(name in variables));
   if (late === undefined) return;
   throw invalid(
-    `${late.variable} was set after the other variables had been read, so it has no effect: set it together with QUORATE_DIR`,
+    `${late} was set after the other variables had been read, so it has no effect: set it together with QUORATE_DIR`,
   );
 }
 
