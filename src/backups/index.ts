@@ -6,6 +6,7 @@ export type { BackupSchedule } from './options.ts';
 export { findArchiveEnd } from './restore/archive-end.ts';
 export { watchArchive } from './restore/archive-watch.ts';
 export { type ClusterBackups, clusterBackups, ownBackups } from './restore/backup-reports.ts';
+export { describeLines, keepLine } from './restore/keep-line.ts';
 export { lazyRestore } from './restore/lazy-restore.ts';
 export { moveFile } from './restore/move-file.ts';
 export { fillNewDirectory } from './restore/new-directory.ts';
@@ -25,6 +26,7 @@ export type { BackedUpNode, BackupContext } from './schedule/make-backup.ts';
 export { listBackups, openSource, type RestoreTarget } from './storage/catalogue.ts';
 export { backupTakenBy, type EarlierBackup } from './storage/earlier-backup.ts';
 export { backupsHolding, type HoldingBackup } from './storage/holding-backups.ts';
+export { selectorOf } from './storage/lines.ts';
 export { backupFileName, MANIFEST, parseManifest } from './storage/manifest.ts';
 export { openStorage } from './storage/open-storage.ts';
 export {

@@ -14,8 +14,11 @@ export interface BackupSchedule {
    * is made by one of them. Nodes that find backups of their own there refuse to create an empty cluster.
    */
   readonly to: string;
-  /** Number of this cluster's backups to keep. Older ones are removed after each new backup. Default 24. */
-  readonly keep?: number | undefined;
+  /**
+   * Number of this cluster's backups to keep. Older ones are removed after each new backup. Default 24. With 'all', no
+   * backup is ever removed, as a bucket with lifecycle rules or object lock may require.
+   */
+  readonly keep?: number | 'all' | undefined;
   /**
    * Whether the Raft log is also archived to `to`, every 5 seconds. This allows point-in-time recovery to any moment
    * since the oldest backup, and losing all members loses only the last few seconds. Default true.

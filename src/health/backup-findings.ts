@@ -35,6 +35,11 @@ export function backupWarnings(states: States, newest: string): readonly string[
       `the cluster was reverted to an earlier state, or could not rule that out, so its backups have begun a new line. The writes that a revert has undone can be restored with quorate restore --cluster ${line}, until newer backups replace those of that line`,
     );
   }
+  for (const line of new Set(current.flatMap(({ backup }) => backup?.retiredLinesInUse ?? []))) {
+    warnings.push(
+      `the line ${line} of backups was retired, but a cluster may have written to it since, so its backups are not deleted. When that cluster has stopped, repeat quorate lines keep`,
+    );
+  }
   const damaged = [...new Set(current.flatMap(({ backup }) => backup?.damaged ?? []))].sort();
   if (damaged.length === 0) return warnings;
   const text = `in the newest backup, pragma integrity_check fails for ${namesText(damaged)}. The backup keeps the damaged data, and other databases are not affected. Run the same pragma on the live database; then fix the problems that it reports, or restore an earlier state with quorate restore --only`;

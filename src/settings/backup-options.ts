@@ -19,7 +19,7 @@ export const BACKUP_OPTIONS: Options = {
   },
   '--backup-to DIR|s3://BUCKET/PREFIX': 'backup destination; use the same one for all members',
   '--backup-log on|off': 'also archive the log, for point-in-time recovery; default: on',
-  '--keep N': 'number of backups to keep; default: 24',
+  '--keep N|all': 'number of backups to keep, or all to delete none; default: 24',
   ...BACKUP_KEY_OPTION,
   ...S3_OPTIONS,
 };
@@ -42,7 +42,7 @@ export function backupOf(input: CommandInput): BackupSchedule | undefined {
   return {
     everyMs,
     to,
-    keep: input.number('keep', 1, 1_000_000),
+    keep: input.text('keep') === 'all' ? 'all' : input.number('keep', 1, 1_000_000),
     log: input.choice('backup-log', ['on', 'off']) !== 'off',
     encryptionKey: keyFileOf(input, 'backup-key-file'),
     s3: s3Of(input),

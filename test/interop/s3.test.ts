@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { QuorateNode } from '../../dist/index.js';
-import { openStorage } from '../../src/backups/index.ts';
 import { ONE_BACKUP } from '../support/backup-interval.ts';
 import { eventually, freePort } from '../support/processes/processes.ts';
 import { PROGRAM, Program, startInProcess, stopAll } from '../support/processes/program.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
+import { buildRelease, RELEASE_0_6 } from './earlier-releases.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { seaweedfsProblem, startSeaweedfs } from './seaweedfs.ts';
 
@@ -27,10 +27,24 @@ test('SeaweedFS is installed where it is required', () => {
   if (interoperabilityRequired) expect(missing).toBe(undefined);
 });
 
-function restore(args: readonly string[], secret = s3.secretAccessKey) {
+function run(command: readonly string[], secret = s3.secretAccessKey) {
   const env = { AWS_ACCESS_KEY_ID: s3.accessKeyId, AWS_SECRET_ACCESS_KEY: secret };
-  const command = [process.execPath, PROGRAM, 'restore', '--s3-endpoint', s3.endpoint];
-  return new Program([...command, ...args, TO], { env }).finish();
+  return new Program(command, { env }).finish();
+}
+
+function restore(args: readonly string[], secret?: string) {
+  return run(
+    [process.execPath, PROGRAM, 'restore', '--s3-endpoint', s3.endpoint, ...args, TO],
+    secret,
+  );
+}
+
+function reported(node: QuorateNode, field: 'last' | 'problem', pattern: RegExp) {
+  return eventually(
+    `${pattern}`,
+    async () => pattern.exec((await node.status()).backup?.[field] ?? '') ?? undefined,
+    120_000,
+  );
 }
 
 describe.skipIf(missing !== undefined)(`SeaweedFS (${missing ?? 'installed'})`, () => {
@@ -91,63 +105,84 @@ describe.skipIf(missing !== undefined)(`SeaweedFS (${missing ?? 'installed'})`, 
     expect(await restored.database('app').first(sum)).toMatchObject({ rows: 18, bytes: 17e6 + 6 });
   });
 
-  test('with encryption, a stop completes the archive, and a started copy does not take it over', async () => {
+  test.concurrent.each([
+    ['lacks writes', 'line1', '7a'.repeat(32)],
+    ['is up to date', 'line2', undefined],
+  ])('the drill with a copy that %s', async (_, productionLine, encryptionKey) => {
+    const home = join(root, productionLine);
     const backup = {
       everyMs: ONE_BACKUP.everyMs,
-      to: `${TO} drill`,
+      to: `${TO} ${productionLine}`,
       s3,
-      encryptionKey: '7a'.repeat(32),
+      encryptionKey,
     };
-    const [dir, copyDir] = [join(root, 'production'), join(root, 'copy')];
-    const reported = (node: QuorateNode, field: 'last' | 'problem' | 'history', pattern: RegExp) =>
-      eventually(
-        `${pattern}`,
-        async () => pattern.exec((await node.status()).backup?.[field] ?? '') ?? undefined,
-      );
-    const other = (await startInProcess(join(root, 'other'))).database('app');
-    const restoredRows = async (cluster?: string): Promise<number> => {
-      await other.restore(backup.to, { s3, backupKey: backup.encryptionKey, cluster });
-      return (await other.query('SELECT v FROM t')).length;
+    const address = `127.0.0.1:${await freePort()}`;
+    // A copy has the address of its original, on a host of its own. Here it only listens elsewhere.
+    const start = async (name: string) =>
+      startInProcess(join(home, name), { address, bind: `127.0.0.1:${await freePort()}`, backup });
+    const write = (node: QuorateNode, who: string) =>
+      node.database('app').execute('INSERT INTO t VALUES (?)', [who]);
+    const other = (await startInProcess(join(home, 'other'))).database('app');
+    const restored = async (cluster?: string): Promise<string> => {
+      await other.restore(backup.to, { s3, backupKey: encryptionKey, cluster });
+      return (await other.query('SELECT v FROM t')).map(({ v }) => v).join();
     };
-    let node = await startInProcess(dir, { backup });
-    const { address } = node;
-    await node.database('app').execute('CREATE TABLE t (v)');
-    await reported(node, 'last', /Z-/);
-    await node.close();
-    cpSync(dir, copyDir, { recursive: true, filter: (path) => !lstatSync(path).isSocket() });
-    // The copy gets an address of its own, and never reaches the original.
-    const moved = await startInProcess(copyDir, { moved: true });
-    await eventually(
-      'the move',
-      async () => (await moved.cluster.members())[0].address === moved.address || undefined,
-    );
-    await moved.close();
+    const untilArchived = async (): Promise<void> => {
+      const since = Date.now();
+      await eventually('the log', async () => {
+        const { loggedTo = 0, lagMs } = (await production.status()).backup ?? {};
+        return (loggedTo > since && lagMs === 0) || undefined;
+      });
+    };
+    const copyDisk = (): void =>
+      cpSync(join(home, 'production'), join(home, 'copy'), {
+        recursive: true,
+        filter: (path) => !/lock[^/]*$/.test(path) && !lstatSync(path).isSocket(),
+      });
 
-    node = await startInProcess(dir, { address, backup });
-    for (let i = 0; i < 20; i++) await node.database('app').execute('INSERT INTO t VALUES (1)');
-    await node.close();
-    expect(await restoredRows()).toBe(20);
+    const production = await start('production');
+    await production.database('app').execute('CREATE TABLE t (v)');
+    await reported(production, 'last', /Z-/);
+    await untilArchived();
+    if (productionLine === 'line1') copyDisk();
+    await write(production, 'before');
+    await untilArchived();
+    if (productionLine === 'line2') copyDisk();
+    const copy = await start('copy');
+    await write(copy, 'copy');
+    const advice = /--cluster (\w+).*run "quorate (lines keep .*?)"/;
+    const [, copyLine] = await reported(copy, 'problem', advice);
+    const [, line, remedy] = await reported(production, 'problem', advice);
+    expect(line).toContain(productionLine);
+    const isRefused = async () => /--cluster/.test(await restored().catch(String)) || undefined;
+    await eventually('a restore that asks for a line', isRefused);
 
-    node = await startInProcess(dir, { address, backup });
-    await reported(node, 'history', /^own/);
-    const copy = await startInProcess(copyDir, { address: moved.address, backup });
-    await reported(copy, 'last', /line2$/);
+    const follow = async (): Promise<void> => {
+      const done = await run(['sh', '-c', `"$0" "$1" ${remedy}`, process.execPath, PROGRAM]);
+      expect(done).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining(`retired ${copyLine}`),
+      });
+    };
+    await follow();
+    await reported(copy, 'problem', /was retired/);
     await copy.close();
-    const [, line, suffix] = await reported(
-      node,
-      'problem',
-      /--cluster (\w+).*the folders \*(\S+)/,
-    );
-    await node.close();
-    await expect(restoredRows()).rejects.toThrow(`--cluster ${line}`);
-    expect(await restoredRows(line)).toBe(20);
+    await follow();
+    await reported(production, 'problem', /^$/);
+    await write(production, 'after');
+    await production.close();
+    expect(await restored()).toBe('before,after');
+    expect(await restored(copyLine)).toMatch(/copy$/);
 
-    node = await startInProcess(dir, { address, backup });
-    await reported(node, 'problem', /another copy/);
-    const storage = await openStorage(backup);
-    for (const { name, files } of await storage.folders())
-      if (name.endsWith(suffix)) await storage.remove(name, [...files.keys()]);
-    await reported(node, 'problem', /^$/);
-    expect(await restoredRows()).toBe(20);
+    if (encryptionKey !== undefined) return;
+    await buildRelease(RELEASE_0_6, join(home, 'release'));
+    const older = [process.execPath, join(home, 'release', 'bin', 'quorate.js'), 'restore'];
+    const place = ['--dir', join(home, 'restored'), '--address', address];
+    const source = ['--cluster', line, '--s3-endpoint', s3.endpoint, backup.to];
+    expect(await run([...older, ...place, ...source])).toMatchObject({ code: 0 });
+    const rows = await (await startInProcess(place[1], { address }))
+      .database('app')
+      .query('SELECT v FROM t');
+    expect(rows).toEqual([{ v: 'before' }, { v: 'after' }]);
   });
 });

@@ -212,6 +212,10 @@ export class BackupCluster {
     await this.#world.drive(survivor.start('resume'), SETUP_MS, 'the recovered node');
   }
 
+  async keepLine(line: string): Promise<void> {
+    this.bucket.addAll(await this.#plan.tools.keepLine(this.bucket.objects, line));
+  }
+
   /** Stops the application, and waits for its last write. */
   async pauseWrites(): Promise<void> {
     this.isWriting = false;
@@ -271,7 +275,7 @@ export class BackupCluster {
       const backup = must(parseBackupName(other));
       return files.includes(MANIFEST) && backup.cluster === cluster && backup.index > index;
     });
-    return later.length < must(this.#plan.schedule.keep);
+    return later.length < Number(this.#plan.schedule.keep);
   }
 
   /** Whether an earlier backup of an abandoned line has log beyond all later ones, and so the only copy of some writes. */
@@ -304,7 +308,7 @@ export class BackupCluster {
       const whole = folders.filter(([, files]) => files.includes(MANIFEST));
       // Abandoned lines keep their backups until scheduled ones have replaced them.
       const shares = isStrict ? 1 : Math.min(2, this.lines.size);
-      const allowed = shares * must(this.#plan.schedule.keep);
+      const allowed = shares * Number(this.#plan.schedule.keep);
       const counted = whole.filter(
         ([name]) => !this.#isKeptAsDamaged(name) && !this.#hasEndOfAbandonedLine(name),
       );

@@ -6,8 +6,14 @@ import { type Platform, streamOf, World } from '../world/world.ts';
 import { type AbandonedHistory, BackupCluster } from './backup-cluster.ts';
 import { type CallFault, DAMAGES, type Damage, FULL } from './bucket.ts';
 import { damageFile, TARGETS, type Target } from './damaged-files.ts';
+import { Drill, type DrillPlan } from './drill.ts';
 import type { BackupMember } from './member.ts';
-import { daysKeptAfter, leaveUnrecordedBackup, startCopy, stopGracefully } from './operations.ts';
+import {
+  daysKeptAfter,
+  freezeBackups,
+  leaveUnrecordedBackup,
+  stopGracefully,
+} from './operations.ts';
 import type { BackupTools } from './tools.ts';
 
 const DAY_MS = 86_400_000;
@@ -62,12 +68,24 @@ const FAULTS = [
 /** Every fourth seed mixes these with the faults. A copy is started only at first, since it repeats the run so far. */
 const OPERATIONS = ['unrecorded-backup', 'graceful-stop', 'brief-run'] as const;
 
+/** Two seeds in eight begin with a copy of the cluster, which runs beside it. Their buckets send empty pages too. */
+const DRILL_SEEDS = [5, 7];
+const DRILLS = {
+  copy: { isStale: true, isRecovered: false, isOriginalIdle: false },
+  'copy-while-idle': { isStale: true, isRecovered: false, isOriginalIdle: true },
+  'recovered-copy': { isStale: true, isRecovered: true, isOriginalIdle: false },
+  'fresh-copy': { isStale: false, isRecovered: false, isOriginalIdle: false },
+  'fresh-copy-while-idle': { isStale: false, isRecovered: false, isOriginalIdle: true },
+  'fresh-recovered-copy': { isStale: false, isRecovered: true, isOriginalIdle: true },
+} as const;
+const DRILL_NAMES = Object.keys(DRILLS) as readonly (keyof typeof DRILLS)[];
+
 /** Seeds reach the last six by outages, mishaps, kills, wrong clocks and reverts. */
 type Fault =
   | (typeof FAULTS)[number]
   | (typeof OPERATIONS)[number]
-  | 'copy'
-  | 'copy-while-idle'
+  | keyof typeof DRILLS
+  | 'cold-storage'
   | 'full'
   | 'unfinished-upload'
   | 'restart-in-outage'
@@ -155,6 +173,7 @@ class BackupRun {
   readonly #keep: number;
   readonly #abandoned: readonly AbandonedHistory[];
   readonly #hasOperations: boolean;
+  readonly #hasDrill: boolean;
   /** Creates the same run again. */
   readonly #twin: () => BackupRun;
 
@@ -166,6 +185,7 @@ class BackupRun {
   ) {
     this.#abandoned = abandoned;
     this.#hasOperations = seed % 4 === 2;
+    this.#hasDrill = DRILL_SEEDS.includes(seed % 8);
     this.#twin = () => new BackupRun(options, seed, [], given);
     this.#random = streamOf(seed, 'backup faults');
     this.#world = worldOf(options, seed, given?.nodes ?? this.#pick([1, 3, 3]));
@@ -183,6 +203,7 @@ class BackupRun {
       checkMs: this.#pick([10, 2_000, 8_000]),
       writeEveryMs: this.#pick([500, 2_000, 2_000]),
     });
+    this.#cluster.bucket.hasEmptyPages = this.#hasDrill;
   }
 
   async run(given?: readonly Fault[]): Promise<BackupRunReport | AbandonedHistory> {
@@ -201,7 +222,9 @@ class BackupRun {
           );
         await this.#revert(history);
       } else await this.#inject(fault);
-      if (cluster.lines.size > cluster.promises.abandoned.length + 1)
+      // A cluster and its copy may both leave the line that they have shared, and may then both begin the same one.
+      const { abandoned, copies } = cluster.promises;
+      if (cluster.lines.size > abandoned.length + 2 * copies.length + 1)
         throw new Violation('LINE', `a new line has begun without a revert: ${[...cluster.lines]}`);
       // Half of the faults of hosts and network last into the next fault.
       if (this.#random.float() < 0.5) this.#repair();
@@ -239,6 +262,8 @@ class BackupRun {
   }
 
   #drawFaults(): readonly Fault[] {
+    if (this.#hasDrill)
+      return [this.#pick(DRILL_NAMES), this.#pick(FAULTS), this.#pick(['cold-storage', 'idle'])];
     if (!this.#hasOperations) return Array.from({ length: ROUNDS }, () => this.#pick(FAULTS));
     return [
       this.#pick<Fault>([...OPERATIONS, 'copy', 'copy-while-idle']),
@@ -264,16 +289,20 @@ class BackupRun {
     this.#repair();
   }
 
-  async #startCopy(isIdle: boolean): Promise<void> {
+  async #startCopy(plan: Omit<DrillPlan, 'staysRunning'>): Promise<void> {
     const twin = this.#twin();
     await twin.#begin();
     for (const run of [twin, this]) {
       await run.#heal();
       await run.#cluster.pauseWrites();
     }
-    this.#cluster.isWriting = true;
-    await this.#cluster.advance(20_000);
-    await startCopy(this.#cluster, twin.#cluster, isIdle);
+    // An up-to-date copy has all that is archived, and the archive has all its writes.
+    for (const run of [twin, this]) await run.#cluster.advance(6_000);
+    const [original, copy] = [this, twin].map((run) => ({
+      world: run.#world,
+      cluster: run.#cluster,
+    }));
+    await new Drill(original, copy).run({ ...plan, staysRunning: this.#pick([false, true]) });
   }
 
   async #restoreMomentsBefore(end: number): Promise<boolean[]> {
@@ -297,8 +326,9 @@ class BackupRun {
     const member = this.#pick([archiver, archiver, undefined]) ?? this.#pick(members);
     const { machine } = member;
     const durationMs = this.#pick([5_000, 20_000, 42_000, 60_000]);
-    if (fault === 'copy' || fault === 'copy-while-idle')
-      return await this.#startCopy(fault !== 'copy');
+    const drill = DRILL_NAMES.find((each) => each === fault);
+    if (drill !== undefined) return await this.#startCopy(DRILLS[drill]);
+    if (fault === 'cold-storage') return freezeBackups(cluster);
     const operation = OPERATIONS.find((each) => each === fault);
     if (operation !== undefined) return await this.#operate(operation);
     if (fault === 'unrecorded-future-backup') {

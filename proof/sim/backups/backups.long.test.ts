@@ -138,6 +138,20 @@ test.each([
 });
 
 test.each([
+  [
+    'an up-to-date copy deletes no backup of the cluster that it has displaced (LINE)',
+    'fresh-copy-while-idle',
+  ],
+  [
+    'a copy that a recovery has left without archived writes begins a line (LINE)',
+    'recovered-copy',
+  ],
+  ['backups in cold storage are removed like others (TIDY)', 'cold-storage'],
+] as const)('%s', async (_, fault) => {
+  expect((await runWithOneFault(options, fault, 30_000)).restores).toBeGreaterThan(5);
+});
+
+test.each([
   ['two boots with a factory date', [1, 2, 3, -400, 3, -400, 3], [1, 2, 3, 3]],
   ['a factory date every morning', [-400, 1, -400, 2, -400, 3, -400, 4], [1, 2, 3, 4]],
   ['two boots with a date in the future', [1, 2, 900, 2, 900, 3], [2, 900, 900, 3]],

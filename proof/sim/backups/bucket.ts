@@ -39,6 +39,7 @@ export type Damage = (typeof DAMAGES)[number];
 /** The code with which a full bucket refuses. */
 export const FULL = 'QuotaExceeded';
 const PAGE_KEYS = 4;
+const EMPTY_PAGES = 0.15;
 const LATENCY_MS = 60;
 const SLOW_MS = 3_000;
 const PROLOGUE = '<?xml version="1.0" encoding="UTF-8"?>\n';
@@ -53,6 +54,10 @@ export class SimulatedBucket {
   downloads = 0;
   /** Called for each request of a host when it is sent. */
   fault: (host: string, request: S3Request) => CallFault | undefined = () => undefined;
+  /** Whether an object is listed and can be deleted, but cannot be read. */
+  isCold: (key: string) => boolean = () => false;
+  /** Whether some pages of a listing are empty although more follow, as after many deletions in a versioned bucket. */
+  hasEmptyPages = false;
   /** Called when an object has been stored. */
   onStored: (key: string) => void = () => undefined;
   readonly #scheduler: Scheduler;
@@ -85,6 +90,12 @@ export class SimulatedBucket {
   replaceAll(objects: ReadonlyMap<string, Uint8Array>): void {
     for (const key of this.objects.keys()) if (!objects.has(key)) this.erase(key);
     this.addAll(objects);
+  }
+
+  /** Like `replaceAll`, but the objects that are the same keep their tags. */
+  mirror(objects: ReadonlyMap<string, Uint8Array>): void {
+    for (const key of this.objects.keys()) if (!objects.has(key)) this.erase(key);
+    this.addAll([...objects].filter(([key, bytes]) => this.objects.get(key) !== bytes));
   }
 
   damage(key: string, damage: Damage): void {
@@ -170,6 +181,7 @@ export class SimulatedBucket {
     if (method !== 'GET') return success('');
     const object = this.objects.get(key);
     if (object === undefined) return failure(404, 'NoSuchKey');
+    if (this.isCold(key)) return failure(403, 'InvalidObjectState');
     if (isStream !== true) return success(Buffer.from(object).toString());
     if (!key.endsWith(MANIFEST)) this.downloads++;
     return { ...success(''), stream: streamOf(object) };
@@ -186,7 +198,11 @@ export class SimulatedBucket {
   }
 
   #list(query: S3Request['query']): S3Response {
-    const after = query['continuation-token'] ?? query['start-after'] ?? '';
+    const [after] = (query['continuation-token'] ?? query['start-after'] ?? '').split(' ');
+    if (this.hasEmptyPages && this.#random.float() < EMPTY_PAGES) {
+      const token = `<NextContinuationToken>${after} ${this.calls}</NextContinuationToken>`;
+      return document('ListBucketResult', `<IsTruncated>true</IsTruncated>${token}`);
+    }
     const names = [...this.objects.keys()]
       .filter((key) => key.startsWith(query.prefix))
       .map((key) => (query.delimiter === undefined ? key : `${key.split('/')[0]}/`));

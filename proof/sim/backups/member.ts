@@ -58,7 +58,7 @@ export class BackupMember {
     await task.close();
     const finish = await prepareFinalArchive({
       ...finalContext(),
-      log: (_, message) => warnings.push(message),
+      log: (level, message) => level === 'warn' && warnings.push(message),
     });
     await finish();
     // Unlike a kill, this waits until the node has recorded its last upload.

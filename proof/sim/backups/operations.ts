@@ -1,5 +1,5 @@
 import { MANIFEST } from '../../../src/backups/index.ts';
-import { messageOf, must, parseBackupName } from '../../../src/common/base/index.ts';
+import { must, parseBackupName } from '../../../src/common/base/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import type { World } from '../world/world.ts';
 import type { BackupCluster } from './backup-cluster.ts';
@@ -8,8 +8,6 @@ import type { BackupCluster } from './backup-cluster.ts';
 
 const DAY_MS = 86_400_000;
 const BACKUP_MS = 120_000;
-/** Time in which a cluster notices a later line, and makes restores ask. */
-const NOTICE_MS = 45_000;
 /** Time limits of the backup task's own shutdown, of the final upload, and of the questions before it. */
 const STOP_MS = 7_000 + 20_000 + 2_000;
 
@@ -81,36 +79,12 @@ export async function stopGracefully(
   cluster.isWriting = true;
 }
 
-/**
- * LINE: `copy`, which is in an earlier state of `cluster`, runs until it has stored a backup. Restores must then ask for a
- * line, until the operator has followed the remedy. The copy has a world of its own, so its objects arrive all at once.
- */
-export async function startCopy(
-  cluster: BackupCluster,
-  copy: BackupCluster,
-  isIdle: boolean,
-): Promise<void> {
-  const { bucket, promises } = cluster;
-  const [line] = cluster.lines;
-  if (isIdle) await cluster.pauseWrites();
-  await cluster.advance(10_000);
-  await copy.skip(cluster.abandon(), false);
-  reboot(copy, 0);
-  if (!(await copy.until(() => copy.promises.newest?.endsWith('line2') === true, BACKUP_MS)))
-    throw new Violation('LINE', 'a copy has not begun a line of its own');
-  promises.selectedLine = `${line}line1`;
-  bucket.addAll([...copy.bucket.objects].filter(([key]) => key.includes('line2/')));
-  await cluster.advance(NOTICE_MS);
-  const outcome = await promises
-    .restore(undefined, line)
-    .then(({ backup }) => `takes ${backup}`, messageOf);
-  if (!outcome.includes(`--cluster ${line}line1`))
-    throw new Violation('LINE', `after a copy has run, a restore ${outcome}`);
-  const [, suffix] = /move the folders \*(\S+)/.exec(cluster.problems.join()) ?? [];
-  if (suffix === undefined) throw new Violation('LINE', 'no member reports the line of a copy');
-  for (const key of bucket.objects.keys()) if (key.includes(`${suffix}/`)) bucket.erase(key);
-  promises.selectedLine = undefined;
-  cluster.isWriting = true;
+/** TIDY: a lifecycle rule moves the present backups to cold storage, each as soon as a later one is the newest. */
+export function freezeBackups({ bucket, promises, folders }: BackupCluster): void {
+  bucket.isCold = (key) => {
+    const [folder] = key.split('/');
+    return folders.has(folder) && folder !== promises.newest;
+  };
 }
 
 /** Boots a cluster with daily backups once on each of these days, counted from today. Resolves to the days that are kept. */

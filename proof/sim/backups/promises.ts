@@ -46,14 +46,14 @@ export class BackupPromises {
   moments = 0;
   /** How many restores each exception to the promises has excused. */
   readonly excused = new Map<string, number>();
-  /** The value of `--cluster`, while a copy of the cluster has backups in the bucket too. */
-  selectedLine: string | undefined;
   /** The backup that the last restore of the newest state has used. */
   newest: string | undefined;
   /** Whether any host has had a wrong clock. */
   wasClockWrong = false;
   /** The acknowledged writes of each history that a revert has ended, from the beginning. */
   readonly abandoned: (readonly AcknowledgedWrite[])[] = [];
+  /** The same for each copy of the cluster that has run beside it. */
+  readonly copies: (readonly AcknowledgedWrite[])[] = [];
   readonly #setting: BackupSetting;
   readonly #scheduler: Scheduler;
   #restored: { readonly version: number; readonly ids: ReadonlySet<number> | undefined } = {
@@ -111,7 +111,7 @@ export class BackupPromises {
     const restored = await this.restore(at).catch((error: unknown) => {
       if (!this.wasClockWrong && messageOf(error).includes('clock'))
         throw new Violation('WHEN', `all clocks are right, but: ${messageOf(error)}`);
-      if (this.abandoned.length > 0 && messageOf(error).includes('--cluster'))
+      if (this.abandoned.length + this.copies.length > 0 && messageOf(error).includes('--cluster'))
         return this.#excuse('time refused before the current line');
       // An old backup counts as damaged while it is being deleted.
       ignore('BACKUP_NOT_FOUND', 'BACKUP_DAMAGED')(error);
@@ -133,7 +133,7 @@ export class BackupPromises {
       return true;
     }
     if (
-      this.#hasOnlyWrongClock(at) &&
+      this.#hasOnlyWrongClock(at, restored.cluster) &&
       notes.some((note) => note.includes('may contain writes from after'))
     ) {
       this.#excuse('wrong, with a note, since all dates are');
@@ -144,14 +144,14 @@ export class BackupPromises {
     throw new Violation('WHEN', text);
   }
 
-  /** Without commit times, only a backup with a right date from before `at` can show that a later date is wrong. */
-  #hasOnlyWrongClock(at: number): boolean {
+  /** Without commit times, only a backup of the same line with a right date from before `at` can show that a later date is wrong. */
+  #hasOnlyWrongClock(at: number, line: string): boolean {
     if (!this.wasClockWrong || this.writes.every(({ isDated }) => isDated)) return false;
     const beganAt = this.#scheduler.wallMs() - this.#scheduler.now();
     return [...this.#setting.bucket.objects.keys()].every((key) => {
       const [folder, file] = key.split('/');
-      const time = parseBackupName(folder)?.time ?? 0;
-      return file !== MANIFEST || time < beganAt || time > at;
+      const { time = 0, cluster } = parseBackupName(folder) ?? {};
+      return file !== MANIFEST || cluster !== line || time < beganAt || time > at;
     });
   }
 
@@ -159,14 +159,14 @@ export class BackupPromises {
     this.excused.set(exception, (this.excused.get(exception) ?? 0) + 1);
   }
 
-  restore(at?: RestoreTarget, cluster: string | undefined = this.selectedLine): Promise<Restored> {
+  restore(at?: RestoreTarget, cluster?: string): Promise<Restored> {
     const { bucket, tools, schedule } = this.#setting;
     return tools.restore(bucket.objects, schedule.encryptionKey, at, cluster);
   }
 
   /** LINE: returns the history that has all these writes. */
   #historyOf(ids: ReadonlySet<number>): readonly AcknowledgedWrite[] {
-    const histories = [this.writes, ...this.abandoned];
+    const histories = [this.writes, ...this.abandoned, ...this.copies];
     const among = (writes: readonly AcknowledgedWrite[]): number =>
       new Set(writes.map(({ id }) => id).filter((id) => ids.has(id))).size;
     const history = histories.find((each) => among(each) === among(histories.flat()));

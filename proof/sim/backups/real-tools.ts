@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
+import { keepLine } from '../../../src/backups/restore/keep-line.ts';
 import { findRestorePoint } from '../../../src/backups/restore/restore-point.ts';
 import { rollForward } from '../../../src/backups/restore/roll-forward.ts';
 import { openSource, type RestoreTarget } from '../../../src/backups/storage/catalogue.ts';
@@ -74,6 +75,23 @@ export class RealTools implements BackupTools {
     } finally {
       rmSync(temporary, { recursive: true });
     }
+  }
+
+  async keepLine(
+    objects: ReadonlyMap<string, Uint8Array>,
+    line: string,
+  ): Promise<ReadonlyMap<string, Uint8Array>> {
+    const { storage } = await openSource(this.#copy(objects), undefined);
+    await keepLine(storage, line);
+    const added = new Map<string, Uint8Array>();
+    for (const folder of await storage.folderNames()) {
+      for (const file of readdirSync(join(storage.url, folder))) {
+        const key = `${folder}/${file}`;
+        if (!objects.has(key)) added.set(key, readFileSync(join(storage.url, key)));
+      }
+    }
+    for (const [key, bytes] of added) this.#copied.set(key, bytes);
+    return added;
   }
 
   close(): void {

@@ -27,4 +27,9 @@ export interface BackupTools {
     at?: RestoreTarget,
     cluster?: string,
   ): Promise<Restored>;
+  /** Runs `quorate lines keep` on these objects, and returns the objects that it adds. */
+  keepLine(
+    objects: ReadonlyMap<string, Uint8Array>,
+    line: string,
+  ): Promise<ReadonlyMap<string, Uint8Array>>;
 }

@@ -119,7 +119,7 @@ export const backups = [
     rule: 'LINE',
     patches: [
       [
-        'backups/schedule/history-check.ts',
+        'backups/schedule/history-verdict.ts',
         "WORST_FIRST.find((each) => verdicts.includes(each)) ?? 'own'",
         "WORST_FIRST.find(() => false) ?? 'own'",
       ],
@@ -159,8 +159,14 @@ export const backups = [
   {
     name: 'backups-let-an-idle-line-look-abandoned',
     rule: 'LINE',
-    patches: [['backups/schedule/newest-watch.ts', 'if (mustGrow) await', 'if (false) await']],
+    patches: [['backups/schedule/line-watch.ts', 'if (looksUnused) {', 'if (false) {']],
     directed: [SIMULATED, 'a started copy'],
+  },
+  {
+    name: 'backups-delete-what-precedes-a-parting',
+    rule: 'LINE',
+    patches: [[RETENTION, 'return { ...ONLY_LINE, sharedUpTo };', 'return ONLY_LINE;']],
+    directed: [SIMULATED, 'an up-to-date copy'],
   },
   {
     name: 'backups-count-each-change-of-the-clock',

@@ -103,7 +103,7 @@ const CREDENTIALS: OptionRules<NodeCredentials> = {
 const BACKUP: OptionRules<BackupSchedule> = {
   everyMs: atLeast(1_000, 'a number of milliseconds, 1000 or more'),
   to: ["a directory or 's3://BUCKET/PREFIX'", isNonEmptyString],
-  keep: POSITIVE,
+  keep: [`${POSITIVE[0]}, or 'all'`, (value) => value === 'all' || POSITIVE[1](value)],
   log: BOOLEAN,
   encryptionKey: KEY,
   s3: ['{ endpoint, region, accessKeyId, secretAccessKey }', isObject],

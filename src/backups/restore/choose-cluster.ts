@@ -1,23 +1,32 @@
-import { namesText, parseBackupName, parseLine, QuorateError } from '../../common/base/index.ts';
-import { liveParentsOf } from '../storage/branches.ts';
+import {
+  must,
+  namesText,
+  parseBackupName,
+  parseLine,
+  QuorateError,
+} from '../../common/base/index.ts';
 import {
   type BackupSource,
-  clustersIn,
   foldersOfCluster,
   isMadeBy,
   type RestoreTarget,
 } from '../storage/catalogue.ts';
-import { linesBefore, linesOf, selectorOf } from '../storage/lines.ts';
+import { decisionsAbout } from '../storage/decisions.ts';
+import { describeBackups, describeLine } from '../storage/line-description.ts';
+import { linesWithBackups, listLines } from '../storage/line-listing.ts';
+import { judgeLines, type LineVerdict, linesIn } from '../storage/line-verdict.ts';
+import { linesOf, selectorOf } from '../storage/lines.ts';
 import { hostReader } from '../storage/log-entries.ts';
-import { logFilesIn } from '../storage/log-files.ts';
 import { MANIFEST } from '../storage/manifest.ts';
-import { type BackupFolder, readManifest } from '../storage/storage.ts';
+import type { BackupFolder } from '../storage/storage.ts';
 
 const REVERTED =
   'the backups have several lines, because the cluster was reverted to an earlier state or could not rule that out';
 
 const FORKED =
-  'the backups have several lines that may all be in use, because a copy of the cluster was started with the same backup destination';
+  'the backups have several lines that may all be in use, as when a copy of a disk is started with the same backup destination';
+const SETTLE = 'To settle that for good, name the line to keep with quorate lines keep';
+const RETIRED = 'the backups have several lines, of which quorate lines keep has chosen one';
 
 /** Which cluster's backups a restore takes, if the destination has those of several. */
 export interface ClusterChoice {
@@ -55,10 +64,10 @@ export async function chooseCluster(
   const all = await source.folders(signal, at);
   // A folder that this user cannot read may well be a backup, and the one that is meant.
   const backups = all.filter(({ files, isForbidden }) => files.has(MANIFEST) || isForbidden);
-  const names = clustersIn(backups).sort();
+  const names = linesWithBackups(all).sort();
   if (names.length === 0) return { folders: all, notes: [], isAbandoned: false };
   const refusal = async (why: string): Promise<QuorateError> => {
-    const rows = await Promise.all(names.map((each) => describe(source, backups, each, signal)));
+    const rows = await Promise.all(names.map((each) => describe(source, all, each, signal)));
     const remedy = 'Select the cluster to restore with the option cluster (--cluster)';
     return new QuorateError('OPTIONS', `${why}. ${remedy}:\n${rows.join('\n')}`);
   };
@@ -74,17 +83,23 @@ export async function chooseCluster(
   const { origin } = parseLine(meant);
   const lines = linesOf(names, origin);
   const isLineSelected = cluster !== undefined && cluster !== origin;
-  const chosen = isLineSelected ? lines.find((line) => selectorOf(line) === cluster) : lines.at(-1);
-  if (chosen === undefined) throw await refusal(`${from} has no backup of the cluster ${cluster}`);
-  const newestLine = lines[lines.length - 1];
-  const live = (await liveParentsOf(hostReader(source.storage), all, newestLine, signal)) ?? [];
-  if (!isLineSelected && live.length > 0 && chosen !== ownCluster) throw await refusal(FORKED);
+  const verdict = judgeLines(await listLines(hostReader(source.storage), all, origin, signal));
+  const inUse = linesIn(verdict, 'current', 'contested');
+  // A running cluster knows which of the contested lines is its own.
+  const implied = inUse.length === 1 ? inUse[0] : inUse.find((line) => line === ownCluster);
+  const chosen = isLineSelected ? lines.find((line) => selectorOf(line) === cluster) : implied;
+  if (lines.length === 0 || (chosen === undefined && isLineSelected))
+    throw await refusal(`${from} has no backup of the cluster ${cluster}`);
+  const why = whySeveral(verdict);
+  if (chosen === undefined) throw await refusal(inUse.length > 1 ? `${why}. ${SETTLE}` : why);
   if (!isLineSelected && !reachesBack(chosen) && lines.some(reachesBack))
-    throw await refusal(`${REVERTED}, and the current line begins after the requested point`);
-  if (!isLineSelected && linesBefore(lines, chosen).some((line) => line === ownCluster))
-    throw await refusal(`${REVERTED}, and the running cluster is not on the newest line`);
+    throw await refusal(`${why}, and the current line begins after the requested point`);
+  if (!isLineSelected && chosen !== ownCluster && verdict.has(ownCluster ?? '')) {
+    const which = why === RETIRED ? 'that line' : 'the newest line';
+    throw await refusal(`${why}, and the running cluster is not on ${which}`);
+  }
   const isAbandoned =
-    ![...live, newestLine].includes(chosen) ||
+    linesIn(verdict, 'abandoned', 'retired').includes(chosen) ||
     (source.isReverted === true && chosen === ownCluster);
   if (isAbandoned && !isLineSelected && !source.isOne) {
     throw new QuorateError(
@@ -96,7 +111,7 @@ export async function chooseCluster(
   return {
     folders,
     isAbandoned,
-    notes: [...clusterNotes(source, clusters, origin), ...lineNotes(lines, live, chosen)],
+    notes: [...clusterNotes(source, clusters, origin), ...lineNotes(verdict, chosen)],
   };
 }
 
@@ -116,15 +131,26 @@ function clusterNotes(
   return [`these are the backups of another cluster (${chosen}), not of this one (${ownCluster})`];
 }
 
-function lineNotes(lines: readonly string[], live: readonly string[], chosen: string): string[] {
-  const others = lines
+function whySeveral(verdict: LineVerdict): string {
+  if (linesIn(verdict, 'contested').length > 0) return FORKED;
+  return linesIn(verdict, 'retired', 'retired but in use').length > 0 ? RETIRED : REVERTED;
+}
+
+function lineNotes(verdict: LineVerdict, chosen: string): string[] {
+  const others = [...verdict.keys()]
     .filter((line) => line !== chosen)
     .map((line) => `--cluster ${selectorOf(line)}`);
   if (others.length === 0) return [];
-  const advice = `for another one, pass ${others.join(' or ')}`;
-  if (live.length > 0) return [`${FORKED}. This restore uses ${selectorOf(chosen)}; ${advice}`];
-  const which = chosen === lines.at(-1) ? 'the current line' : 'an ABANDONED line';
-  return [`${REVERTED}. This restore uses ${which}; ${advice}`];
+  const which = {
+    current: 'the current line',
+    contested: selectorOf(chosen),
+    abandoned: 'an ABANDONED line',
+    retired: 'a RETIRED line',
+    'retired but in use': 'a RETIRED line',
+  }[must(verdict.get(chosen)).state];
+  return [
+    `${whySeveral(verdict)}. This restore uses ${which}; for another one, pass ${others.join(' or ')}`,
+  ];
 }
 
 function clusterOf({ name }: BackupFolder): string | undefined {
@@ -134,30 +160,15 @@ function clusterOf({ name }: BackupFolder): string | undefined {
 /** Returns a line by which an operator can recognise a cluster. */
 async function describe(
   { storage, ownCluster }: ChosenSource,
-  backups: readonly BackupFolder[],
+  folders: readonly BackupFolder[],
   cluster: string,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const own = foldersOfCluster(backups, cluster);
-  const [oldest, newest] = [own[0], own[own.length - 1]];
-  const [first, last] = [oldest, newest].map(({ time }) => new Date(time).toISOString());
-  const period =
-    own.length === 1 ? `1 backup at ${last}` : `${own.length} backups from ${first} to ${last}`;
-  const content = await readManifest(storage, newest.name, signal).then(
-    ({ node, databases }) => {
-      const bytes = databases.reduce((sum, each) => sum + each.bytes, 0);
-      const names = namesText(databases.map(({ name }) => name));
-      return `was taken by ${node} and has ${bytes.toLocaleString('en-US')} bytes in ${names}`;
-    },
-    () => 'cannot be read',
-  );
-  const hasLines = linesOf(clustersIn(backups), cluster).length > 1;
-  const end = logFilesIn(newest)
-    .toSorted((one, other) => one.last - other.last)
-    .at(-1);
-  const log =
-    hasLines && end
-      ? `; its log ends at entry ${end.last} (${new Date(end.time).toISOString()})`
-      : '';
-  return `  --cluster ${hasLines ? selectorOf(cluster) : cluster}${cluster === ownCluster ? ' (this cluster)' : ''}: ${period}; the newest ${content}${log}`;
+  const hasLines =
+    linesOf(linesWithBackups(folders), cluster).length > 1 ||
+    decisionsAbout(folders, cluster).length > 0;
+  const name = hasLines ? selectorOf(cluster) : cluster;
+  const describer = hasLines ? describeLine : describeBackups;
+  const description = await describer(hostReader(storage), folders, cluster, signal);
+  return `  --cluster ${name}${cluster === ownCluster ? ' (this cluster)' : ''}: ${description}`;
 }

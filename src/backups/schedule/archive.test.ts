@@ -49,3 +49,15 @@ test.each<[string, string[], number]>([
   const found = await extendArchive(destinationWith(log), known, 0, signal);
   expect(endOf(archiveOf(found)).last).toBe(end);
 });
+
+test('an idle member finds a file whose name sorts earlier, because its index has another digit (LINE)', async () => {
+  const known = archiveOf(await readArchive(destinationWith(['3-9']), name, signal));
+  const storage = destinationWith(['3-9', '10-11']);
+  const listAll = storage.folder.bind(storage);
+  // Unlike a directory, a bucket leaves out the earlier names.
+  storage.folder = async (folder, _, after = '') => {
+    const files = [...((await listAll(folder))?.files ?? [])];
+    return { name: folder, files: new Map(files.filter(([file]) => file > after)) };
+  };
+  expect(endOf(archiveOf(await extendArchive(storage, known, 0, signal))).last).toBe(11);
+});

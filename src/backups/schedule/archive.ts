@@ -46,7 +46,11 @@ export async function extendArchive(
   signal: AbortSignal,
 ): Promise<Archive | NoArchive> {
   const { name, manifest, last: known } = archive;
-  const newer = known && (await storage.folder(name, signal, known.name.slice(0, -1)));
+  // An idle member expects no more entries, but must notice if another cluster continues its log (LINE).
+  const isNextSorted = known && String(known.last + 1).length === String(known.first).length;
+  const newer = isNextSorted
+    ? await storage.folder(name, signal, known.name.slice(0, -1))
+    : undefined;
   if (known !== undefined && newer !== undefined) {
     const last = chainFrom(logFilesIn(newer), known.first).at(-1);
     // A listing that is cut off before the manifest does not show whether the backup still exists.

@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util';
 import { type BackupReport, type Clock, messageOf, namesText } from '../../common/base/index.ts';
 import { backupName, type Manifest, timeOfBackup } from '../storage/manifest.ts';
 import type { HistoryCheck } from './history-check.ts';
+import type { LineWatch } from './line-watch.ts';
 import type { LogSupervisor } from './log-supervisor.ts';
 import type { BackupContext } from './make-backup.ts';
-import type { NewestWatch } from './newest-watch.ts';
 import type { Retention } from './retention.ts';
 import { type BackupSurvey, damagedIn } from './survey.ts';
 import type { BackupVerifier } from './verifier.ts';
@@ -26,7 +26,7 @@ const REVERTED =
 interface Sources {
   readonly supervisor: LogSupervisor | undefined;
   readonly history: HistoryCheck;
-  readonly newest: NewestWatch;
+  readonly lines: LineWatch;
   readonly retention: Retention;
   readonly survey: BackupSurvey;
   readonly verifier: BackupVerifier;
@@ -60,7 +60,7 @@ export class BackupReporter {
    */
   publish(last: string, takenAfter: number, hasMismatch: boolean): void {
     const { log, node } = this.#context;
-    const { supervisor, history, newest, retention, survey, verifier } = this.#sources;
+    const { supervisor, history, lines, retention, survey, verifier } = this.#sources;
     const { loggedTo, lagMs, archivedIndex } = this.#progress(
       last,
       verifier.isDamaged || hasMismatch,
@@ -68,15 +68,12 @@ export class BackupReporter {
     const mismatch = hasMismatch ? MISMATCH : '';
     const reverted = history.isAbandoned(last) ? REVERTED : '';
     const logProblem =
-      this.missingMount ||
-      reverted ||
-      supervisor?.problem ||
-      verifier.problem ||
-      mismatch ||
-      newest.problemAfter(last);
+      this.missingMount || reverted || supervisor?.problem || verifier.problem || mismatch;
+    const otherProblem =
+      lines.problemAfter(last) || retention.problemAfter(last) || this.#lateness(last);
     const report = {
       last,
-      problem: this.problem || logProblem || retention.problemAfter(last) || this.#lateness(last),
+      problem: this.problem || logProblem || otherProblem,
       ...(loggedTo && { loggedTo: Math.floor(loggedTo) }),
       ...(lagMs !== undefined && { lagMs: Math.ceil(lagMs) }),
       ...(archivedIndex && { archivedIndex }),
@@ -84,6 +81,7 @@ export class BackupReporter {
       history: history.stateOf(last),
       ...(takenAfter > 0 && { takenAfter }),
       ...survey.findings,
+      ...lines.findingsAfter(last),
     };
     if (isDeepStrictEqual(report, this.#published)) return;
     const isNews = report.problem !== this.#published.problem;

@@ -10,14 +10,15 @@ import {
 } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
-import { branchFor } from '../storage/branches.ts';
 import { keyIdsOf } from '../storage/encrypted-files.ts';
+import { branchFor } from '../storage/line-listing.ts';
 import { backupName, type Manifest, timeOfBackup } from '../storage/manifest.ts';
 import { findManifest } from '../storage/storage.ts';
 import { BackupReporter } from './backup-reporter.ts';
 import { type Claim, type ClaimResult, Claims, extraPeriod, type LastBackup } from './claims.ts';
 import { canAdopt, isCausedByClock, manifestsOf } from './earlier-backups.ts';
 import { type ChosenLine, HistoryCheck } from './history-check.ts';
+import { LineWatch } from './line-watch.ts';
 import { LogSupervisor } from './log-supervisor.ts';
 import {
   type BackupContext,
@@ -28,7 +29,7 @@ import {
 } from './make-backup.ts';
 import { MountCheck } from './mount-check.ts';
 import { NewestWatch } from './newest-watch.ts';
-import { Retention, removeUnfinished } from './retention.ts';
+import { Retention } from './retention.ts';
 import { BackupSurvey } from './survey.ts';
 import { BackupVerifier } from './verifier.ts';
 
@@ -129,7 +130,8 @@ export class BackupTask {
     const { readLog, recordArchived } = node;
     const log = { storage, platform, readLog, recordArchived, judgeLineOf, archivedElsewhereUntil };
     this.#log = schedule.log === false ? undefined : new LogSupervisor(log);
-    this.#newest = new NewestWatch(options, this.#claims, this.#history);
+    const lines = new LineWatch(options, this.#claims, this.#history);
+    this.#newest = new NewestWatch(options, lines);
     this.#mount = new MountCheck(storage, this.#claims);
     this.#retention = new Retention(options);
     this.#survey = new BackupSurvey(storage, platform.clock);
@@ -137,7 +139,7 @@ export class BackupTask {
     this.#reporter = new BackupReporter(options, {
       supervisor: this.#log,
       history: this.#history,
-      newest: this.#newest,
+      lines,
       retention: this.#retention,
       survey: this.#survey,
       verifier: this.#verifier,
@@ -463,7 +465,6 @@ export class BackupTask {
 
   async #make(taken: ClaimResult, isExtra: boolean, closing: AbortSignal): Promise<number> {
     const { period, last } = taken;
-    const { storage } = this.#options;
     const lost = new AbortController();
     const signal = AbortSignal.any([closing, lost.signal]);
     this.#maker = { is: 'this member', period, lost };
@@ -483,7 +484,7 @@ export class BackupTask {
         (isExtra || newest.period === period) &&
         (await canAdopt(this.#options, line, newest, last?.name ?? '', signal));
       // If this fails, the removal of old backups tries again, and reports it.
-      await removeUnfinished(storage, folders, cluster, signal).catch(() => undefined);
+      await this.#retention.makeSpace(folders, cluster, signal).catch(() => undefined);
       const confirm = async (): Promise<void> => {
         await this.#history.confirmLine(cluster, last?.name, signal);
         await this.#confirm(period, signal);

@@ -13,11 +13,13 @@ const AT_ONCE = 16;
 
 /** Returns the manifests of a line, the oldest first. One that cannot be read must not prevent the next backup. */
 export async function manifestsOf(
-  { storage }: BackupContext,
+  { storage, schedule }: BackupContext,
   { folders, cluster }: ChosenLine,
   signal: AbortSignal,
 ): Promise<Manifest[]> {
-  const manifests = await inParallel(backupsOfLine(folders, cluster), AT_ONCE, ({ name }) =>
+  // Only retention depends on more than the newest, and without retention there may be thousands.
+  const backups = backupsOfLine(folders, cluster).slice(schedule.keep === 'all' ? -1 : 0);
+  const manifests = await inParallel(backups, AT_ONCE, ({ name }) =>
     readManifest(storage, name, signal).catch(() => undefined),
   );
   return manifests.filter((manifest) => manifest !== undefined);

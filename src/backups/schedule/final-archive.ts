@@ -9,7 +9,7 @@ import type { NodeStatus } from '../../core/node/index.ts';
 import { readRuns } from '../../core/offline/index.ts';
 import { isWriteTo } from '../storage/log-entries.ts';
 import { LAST } from './claims.ts';
-import { FinalUpload, type UploadContext } from './final-upload.ts';
+import { FinalUpload, UPLOAD_MS, type UploadContext } from './final-upload.ts';
 import { type BackedUpNode, hasData } from './make-backup.ts';
 
 /** Time limit for asking this node or another member. */
@@ -39,6 +39,9 @@ export async function prepareFinalArchive(
       if (!hasData(status) || status.databases.length === 0) return;
       if (!(await hasWritesAfter(context, await archivedIndex(context, status, recorded)))) return;
       if (await hasSuccessor(context, status)) return;
+      log('info', `archiving the last writes to ${storage.url} before this node stops`, {
+        limitMs: UPLOAD_MS,
+      });
       await new FinalUpload(context, recorded, status.applied).run();
     } catch (error) {
       log(

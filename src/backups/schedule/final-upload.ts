@@ -3,21 +3,22 @@ import { sleep, unlessAborted } from '../../common/platform/index.ts';
 import {
   backupsOfLine,
   foldersOfCluster,
-  lastIndexIn,
   missingFile,
   type NamedFolder,
 } from '../storage/catalogue.ts';
 import { keyWithId } from '../storage/encrypted-files.ts';
 import { logFileName, logOf } from '../storage/log-files.ts';
-import { type BackupStorage, isPublished, readManifest } from '../storage/storage.ts';
+import { MANIFEST } from '../storage/manifest.ts';
+import { type BackupStorage, readManifest } from '../storage/storage.ts';
 import type { BackupPlatform } from './backup-platform.ts';
-import { proveFolder } from './folder-proof.ts';
+import { proveFolder, proveLine } from './folder-proof.ts';
 import { GrowingFile, pack, recordOf } from './growing-file.ts';
+import { type HistoryVerdict, judgeHistory } from './history-verdict.ts';
 import { LACKS_KEY, NOT_COMPARABLE } from './log-supervisor.ts';
 import type { BackedUpNode } from './make-backup.ts';
 
 /** Time limit for the whole upload, and for a destination that fails or is silent. */
-const TOTAL_MS = 20_000;
+export const UPLOAD_MS = 20_000;
 const FAILING_MS = 5_000;
 const RETRY_MS = 250;
 /** A file that is being sent counts as progress for as long as it would take at 100 KB/s. */
@@ -58,7 +59,7 @@ export class FinalUpload {
     this.#context = context;
     this.#recorded = recorded;
     this.#target = target;
-    this.#deadline = context.platform.clock.now() + TOTAL_MS;
+    this.#deadline = context.platform.clock.now() + UPLOAD_MS;
   }
 
   /** Throws an error with the cause if entries remain. */
@@ -106,7 +107,7 @@ export class FinalUpload {
       await node.recordArchived({ file: record, stage: 'begun' });
       await storage.write(tail.folder, name, content, signal, tail.key);
       this.#failure = undefined;
-      this.#allow(TOTAL_MS);
+      this.#allow(UPLOAD_MS);
       void node.recordArchived({ file: record, stage: 'confirmed' });
       last = file.last;
     }
@@ -116,10 +117,11 @@ export class FinalUpload {
     const { storage } = this.#context;
     const line = parseBackupName(this.#recorded)?.cluster;
     if (line === undefined) throw new CannotContinue('this node knows of no finished backup');
-    // A large destination takes long to list, so a cheap request shows first that it answers.
-    await isPublished(storage, this.#recorded, signal);
-    this.#allow(TOTAL_MS);
-    const folders = foldersOfCluster(await storage.folders(signal), line);
+    const names = await storage.folderNames(signal);
+    this.#allow(UPLOAD_MS);
+    const unlisted = names.map((name) => ({ name, files: new Map() }));
+    const all = foldersOfCluster(unlisted, line);
+    const folders = await this.#listFromNewestBackup(all, signal);
     const newest = backupsOfLine(folders, line).at(-1);
     const manifest =
       newest && (await readManifest(storage, newest.name, signal).catch(ignore('BACKUP_DAMAGED')));
@@ -130,7 +132,14 @@ export class FinalUpload {
       throw new CannotContinue('the newest backup was made with --backup-log off');
     const key = keyId === undefined ? undefined : keyWithId(storage.encryptionKey, keyId);
     if (keyId !== undefined && key === undefined) throw new CannotContinue(LACKS_KEY);
-    await this.#checkHistory(folders, newest, signal);
+    const verdict = await this.#judge(folders, newest, signal);
+    if (verdict === 'foreign')
+      throw new CannotContinue(
+        'the backups have writes that this cluster lacks, as after a revert to a snapshot',
+      );
+    if (verdict === 'pending' && (await this.#isArchived(all, signal)))
+      return { folder: newest.name, last: this.#target, key };
+    if (verdict !== 'own') throw new CannotContinue(NOT_COMPARABLE);
     return {
       folder: newest.name,
       last: logOf([newest], manifest).chain.at(-1)?.last ?? logAfter,
@@ -138,27 +147,44 @@ export class FinalUpload {
     };
   }
 
-  /** Throws unless the newest backup is of this node's history, and no folder that reaches further is of another (LINE). */
-  async #checkHistory(
+  /** Lists the files of the newest backup and of the uploads after it, so that the size of the archive does not matter. */
+  async #listFromNewestBackup(
+    all: readonly NamedFolder[],
+    signal: AbortSignal,
+  ): Promise<NamedFolder[]> {
+    const listed: NamedFolder[] = [];
+    for (const each of all.toReversed()) {
+      const folder = { ...each, ...(await this.#context.storage.folder(each.name, signal)) };
+      listed.unshift(folder);
+      if (folder.files.has(MANIFEST)) break;
+    }
+    return listed;
+  }
+
+  async #judge(
     folders: readonly NamedFolder[],
     newest: NamedFolder,
     signal: AbortSignal,
-  ): Promise<void> {
-    const end = lastIndexIn(newest);
-    // The record of a backup vouches for the entries in that backup.
-    let isProven = newest.name === this.#recorded && end <= newest.index;
-    for (const folder of folders.filter(
-      (each) => lastIndexIn(each) >= Math.min(end, this.#target),
-    )) {
-      const { verdict, equalUpTo } = await proveFolder(this.#context, folder, signal);
-      if (verdict === 'foreign')
-        throw new CannotContinue(
-          'the backups have writes that this cluster lacks, as after a revert to a snapshot',
-        );
-      // Another member may have archived more than this one has applied.
-      isProven ||= verdict === 'own' || equalUpTo >= this.#target;
+  ): Promise<HistoryVerdict> {
+    const ends = await proveLine(this.#context, folders, newest, this.#recorded, signal);
+    // What a member remembers only chooses between two verdicts of which neither lets it continue the log.
+    return judgeHistory(ends, { isProven: false, recordedIndex: 0, recoveredAt: 0 });
+  }
+
+  /** Whether another member, which has got further than this one, has archived this node's last entry. */
+  async #isArchived(all: readonly NamedFolder[], signal: AbortSignal): Promise<boolean> {
+    // The log of a backup begins before the index in its name, and goes on for a while after the next backup.
+    const last = Math.max(
+      0,
+      all.findLastIndex(({ index }) => index <= this.#target),
+    );
+    for (const each of all.slice(Math.max(0, last - 1), last + 2).reverse()) {
+      const folder = { ...each, ...(await this.#context.storage.folder(each.name, signal)) };
+      const { end, isEqual, equalUpTo } = await proveFolder(this.#context, folder, signal);
+      if (isEqual === false) return false;
+      if ((isEqual ? end : equalUpTo) >= this.#target) return true;
     }
-    if (!isProven) throw new CannotContinue(NOT_COMPARABLE);
+    return false;
   }
 
   async #fileAfter(index: number): Promise<GrowingFile> {

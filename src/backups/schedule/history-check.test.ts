@@ -39,6 +39,15 @@ test('a recovery is remembered after a snapshot has erased its trace (LINE)', as
 });
 
 test.each([
+  ['all archived entries', { lastIndex: 20, lastTerm: 1 }, 'one'],
+  ['a shorter log', { lastIndex: 19, lastTerm: 1 }, 'oneline2'],
+  ['a longer log of an earlier term', { lastIndex: 25, lastTerm: 0 }, 'oneline2'],
+])('a recovery from a survivor with %s (LINE)', async (_, end, line) => {
+  const evidence = { recoveredAt: 80, recovery: { ...end, index: 80 } };
+  expect(await compactedNode().lineWith(evidence)).toBe(line);
+});
+
+test.each([
   ['the same content', {}, 'one'],
   ['no checksum, as from 0.5.0', { checksum: 0 }, 'one'],
   ['the same name, but other content', { checksum: 1 }, 'oneline2'],

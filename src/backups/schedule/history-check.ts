@@ -1,27 +1,19 @@
 import { type BackupReport, parseBackupName, QuorateError } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
-import { linesAfter, liveParentsOf } from '../storage/branches.ts';
-import {
-  backupsOfLine,
-  clustersIn,
-  foldersOfCluster,
-  lastIndexIn,
-  type NamedFolder,
-} from '../storage/catalogue.ts';
+import { clustersIn, foldersOfCluster } from '../storage/catalogue.ts';
+import { decisionsAbout } from '../storage/decisions.ts';
 import { UnusedDirectory } from '../storage/directory-storage.ts';
+import { linesWithBackups, listLines } from '../storage/line-listing.ts';
+import { judgeLines } from '../storage/line-verdict.ts';
 import { linesOf, nextLine, selectorOf } from '../storage/lines.ts';
-import { logFilesIn } from '../storage/log-files.ts';
 import type { BackupFolder } from '../storage/storage.ts';
 import { AccessRefused } from '../storage/unreadable.ts';
 import type { ClaimResult, Claims } from './claims.ts';
-import { proveFolder } from './folder-proof.ts';
-import type { HistoryVerdict } from './log-supervisor.ts';
+import { proveLine } from './folder-proof.ts';
+import { type HistoryVerdict, judgeHistory } from './history-verdict.ts';
+import type { LogVerdict } from './log-supervisor.ts';
 import { type BackupContext, stagingKey } from './make-backup.ts';
 
-/** 'unproven' = 'unknown' because the entries were compacted away, and nothing else rules out a revert. */
-type Verdict = HistoryVerdict | 'unproven';
-
-const WORST_FIRST: readonly Verdict[] = ['foreign', 'pending', 'unproven', 'unknown'];
 /** A member without a proof gives the others this long to find one, before it begins a new line. */
 const OTHERS_MS = 15_000;
 /** Time limit for a member that makes a backup to apply the entries that are archived already. */
@@ -120,15 +112,14 @@ export class HistoryCheck {
       const isContinued = listed !== undefined && verdict === 'own' && !isNew;
       return { cluster, folders, isNew, isContinued };
     }
-    const name = await this.#claims.beginLine(
-      cluster,
-      nextLine(clustersIn(folders), cluster),
-      signal,
-    );
+    // The number of a retired line is not used again, even if its backups are gone.
+    const retired = decisionsAbout(folders, cluster).at(-1)?.lastLine ?? 0;
+    const next = nextLine(clustersIn(folders), cluster, retired);
+    const name = await this.#claims.beginLine(cluster, next, signal);
     const writes = verdict === 'unproven' ? 'can no longer compare with its log' : 'lacks';
     log(
       'warn',
-      `beginning the new line ${name} of backups, because ${storage.url} has writes that this cluster ${writes}, as after a revert to a snapshot. To restore those writes, use quorate restore --cluster ${selectorOf(linesOf(clustersIn(folders), cluster).at(-1) ?? cluster)}`,
+      `beginning the new line ${name} of backups, because ${storage.url} has writes that this cluster ${writes}, as after a revert to a snapshot, a recovery, or the start of a copy of a disk. To restore those writes, use quorate restore --cluster ${selectorOf(linesOf(clustersIn(folders), cluster).at(-1) ?? cluster)}`,
     );
     await storage.removeStaged(cluster).catch(() => undefined);
     return { cluster: name, folders, isNew: true, isContinued: false };
@@ -181,7 +172,7 @@ export class HistoryCheck {
   }
 
   /** Judges the line of the backup that the cluster has recorded as its newest. */
-  async judgeLineOf(recorded: string, signal: AbortSignal): Promise<HistoryVerdict> {
+  async judgeLineOf(recorded: string, signal: AbortSignal): Promise<LogVerdict> {
     const line = parseBackupName(recorded)?.cluster ?? '';
     const verdict = await this.#judge(await this.#folders(signal), line, recorded, signal);
     return verdict === 'unproven' ? 'unknown' : verdict;
@@ -193,26 +184,24 @@ export class HistoryCheck {
     line: string,
     recorded: string | undefined,
     signal: AbortSignal,
-  ): Promise<Verdict> {
+  ): Promise<HistoryVerdict> {
     if (await this.#isSuperseded(folders, line, signal)) this.#foreign = line;
     if (this.#foreign === line) return 'foreign';
     const all = foldersOfCluster(folders, line);
     const known = all.find(({ name }) => name === recorded);
-    const furthest = all.reduce(
-      (best, each) => (lastIndexIn(each) > lastIndexIn(best) ? each : best),
-      known,
-    );
     const newest = parseBackupName(recorded ?? '');
-    const verdicts: Verdict[] = [];
-    for (const folder of new Set([known, furthest])) {
-      // The record of a backup is a part of this history, and so vouches for the entries in that backup.
-      if (folder === undefined || (folder === known && lastIndexIn(folder) <= folder.index))
-        continue;
-      const found = await this.#judgeEnd(folder, signal);
-      const isVouchedFor = this.#proven === line || lastIndexIn(folder) <= (newest?.index ?? 0);
-      verdicts.push(found === 'unproven' && isVouchedFor ? 'unknown' : found);
+    const ends = await proveLine(this.#context, all, known, recorded, signal);
+    for (const { recoveredAt } of ends) this.#recoveredAt = recoveredAt ?? this.#recoveredAt;
+    let verdict = judgeHistory(ends, {
+      isProven: this.#proven === line,
+      recordedIndex: newest?.index ?? 0,
+      recoveredAt: this.#recoveredAt,
+    });
+    const ahead = ends.findLast(({ end, applied }) => applied < end);
+    if (verdict === 'pending' && ahead !== undefined) {
+      // The archive may be ahead of the whole cluster, and not only of this member.
+      if (await this.#claims.endsBefore(ahead.end, signal).catch(() => false)) verdict = 'foreign';
     }
-    const verdict = WORST_FIRST.find((each) => verdicts.includes(each)) ?? 'own';
     if (verdict === 'foreign') this.#foreign = line;
     // A destination that lacks the recorded backup may be a disk that is not mounted yet.
     if (verdict === 'own' && (known !== undefined || newest?.cluster !== line)) this.#proven = line;
@@ -220,39 +209,16 @@ export class HistoryCheck {
     return verdict;
   }
 
-  /**
-   * Whether a later line has replaced this one. A cluster keeps its line if it was running when the later one began,
-   * since a copy has then begun that one. Restores can tell only if the later line records how it began.
-   */
+  /** Whether a later line has replaced this one. A member that has proven its line since its start keeps it in use. */
   async #isSuperseded(
     folders: readonly BackupFolder[],
     line: string,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const later = linesAfter(folders, line).at(-1);
-    if (later === undefined) return false;
-    if (backupsOfLine(folders, line).length === 0) return true;
-    const live = await liveParentsOf(this.#context, folders, later, signal);
-    return live === undefined || (this.#proven !== line && !live.includes(line));
-  }
-
-  async #judgeEnd(folder: NamedFolder, signal: AbortSignal): Promise<Verdict> {
-    const end = lastIndexIn(folder);
-    const { verdict, applied, checksums, recoveredAt } = await proveFolder(
-      this.#context,
-      folder,
-      signal,
-    );
-    this.#recoveredAt = recoveredAt ?? this.#recoveredAt;
-    if (verdict !== undefined) return verdict;
-    const lastFiles = logFilesIn(folder).filter(({ last }) => last === end);
-    if (applied > end) {
-      // A recovery skips all indexes that were in use, so no index has two meanings.
-      const isCompacted = lastFiles.length > 0 && !checksums.has(end) && this.#recoveredAt <= end;
-      return isCompacted ? 'unproven' : 'unknown';
-    }
-    const isAhead =
-      applied < end && (await this.#claims.endsBefore(end, signal).catch(() => false));
-    return isAhead ? 'foreign' : 'pending';
+    if (linesOf([...linesWithBackups(folders), line], line).at(-1) === line) return false;
+    const listing = await listLines(this.#context, folders, line, signal);
+    const { state } = judgeLines(listing, this.#proven === line ? line : undefined).get(line) ?? {};
+    // A line without backups has nothing to continue, but the operator's choice of it still holds.
+    return state === undefined ? listing.decision?.kept !== line : state === 'abandoned';
   }
 }

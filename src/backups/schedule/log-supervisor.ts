@@ -17,6 +17,7 @@ import {
 } from './archive.ts';
 import type { BackupPlatform } from './backup-platform.ts';
 import { recordOf } from './growing-file.ts';
+import type { HistoryVerdict } from './history-verdict.ts';
 import { LogArchiver, type LogStorage, type ReadLog } from './log-archiver.ts';
 import { Timeline } from './timeline.ts';
 
@@ -37,12 +38,8 @@ const FINISH_MS = 2_000;
 /** A member that cannot continue the log gives the others this long to do so, before it asks for a new backup. */
 const OTHERS_WAIT_MS = 12_000;
 
-/**
- * Whether the end of a line is part of this member's history. 'pending' = the member must apply more entries to tell.
- * 'unknown' = it is past that end, but cannot compare the entries there. It must not continue that log, and
- * `HistoryCheck.chooseLine` decides whether the next backup stays in the line.
- */
-export type HistoryVerdict = 'own' | 'foreign' | 'pending' | 'unknown';
+/** Only the choice of a line for the next backup tells 'unproven' from 'unknown'. */
+export type LogVerdict = Exclude<HistoryVerdict, 'unproven'>;
 
 export interface LogSupervisorOptions {
   readonly storage: BackupStorage;
@@ -51,7 +48,7 @@ export interface LogSupervisorOptions {
   /** Called with each log file before its upload, and when the destination has confirmed it. */
   recordArchived(upload: Upload): Promise<void>;
   /** See `HistoryCheck`. Lists the whole destination. */
-  judgeLineOf(newest: string, signal: AbortSignal): Promise<HistoryVerdict>;
+  judgeLineOf(newest: string, signal: AbortSignal): Promise<LogVerdict>;
   /** Asks the member that made the newest backup for its `archivedUntil`; undefined = it does not archive the log. */
   archivedElsewhereUntil(): Promise<number | undefined>;
 }
@@ -99,7 +96,7 @@ export class LogSupervisor {
   /** Up to which entry the leader may have acknowledged writes when, in ms since 1970. */
   readonly #acknowledged = new Timeline();
   /** The last verdict on the archive, and where its log ended then. A process that has just started has none. */
-  #judged: { readonly verdict: HistoryVerdict; readonly end: number } | undefined;
+  #judged: { readonly verdict: LogVerdict; readonly end: number } | undefined;
   #checkAt = 0;
   /** When the destination last answered a check, and why it has not since; '' = it has not refused either. */
   #answer = { at: 0, failure: '' };
@@ -462,7 +459,7 @@ export class LogSupervisor {
     if (found === 'damaged')
       return { why: `files of that backup in ${url} are missing or damaged`, isOwn: false };
     if (found === 'missing' && isOurs) {
-      const why = `that backup is missing from ${url}; check that the backup disk is mounted there`;
+      const why = `that backup is missing from ${url}; unless you have changed the destination, check that the backup disk is mounted there`;
       return { why, isOwn: false };
     }
     if (found === 'missing') return { why: NOT_FOUND_HERE, isOwn: true };

@@ -44,8 +44,6 @@ class Destination {
     return must(this.content.get(folder)?.get(file));
   }
 
-  async removeStaged(): Promise<void> {}
-
   async remove(folder: string, files: readonly string[]): Promise<void> {
     for (const file of files) {
       if (this.removals-- <= 0) throw new Error('interrupted');
@@ -143,7 +141,8 @@ test('LINE: only scheduled backups displace those of an abandoned line', async (
   const left: number[][] = [];
   for (const index of [10, 20, 30]) {
     const newest = destination.add(index, { cluster: 'oneline2', isExtra: index === 10 });
-    await removeOld(destination, newest, 2);
+    const scope = { sharedUpTo: 0, displaced: ['one'], displacingAfter: 0 };
+    await removeOld(destination, newest, 2, undefined, async () => scope);
     left.push(destination.indexes);
   }
   expect(left).toEqual([

@@ -1,13 +1,16 @@
-import { type BackupName, ignore, messageOf, QuorateError } from '../../common/base/index.ts';
-import { liveParentsOf } from '../storage/branches.ts';
+import { type BackupName, ignore, messageOf, must, QuorateError } from '../../common/base/index.ts';
 import {
   clustersIn,
   foldersOfCluster,
+  lastIndexIn,
   missingFile,
   type NamedFolder,
 } from '../storage/catalogue.ts';
+import { removeDecisions } from '../storage/decisions.ts';
 import { isEncryptedBackup } from '../storage/encrypted-files.ts';
-import { linesBefore } from '../storage/lines.ts';
+import { listLines } from '../storage/line-listing.ts';
+import { judgeLines, linesIn } from '../storage/line-verdict.ts';
+import { linesBefore, linesOf } from '../storage/lines.ts';
 import { isLogFile, logOf } from '../storage/log-files.ts';
 import {
   backupName,
@@ -17,7 +20,9 @@ import {
   UPLOAD_PLAN,
 } from '../storage/manifest.ts';
 import { type BackupFolder, type BackupStorage, findManifest } from '../storage/storage.ts';
+import { ignoreUnreadable } from '../storage/unreadable.ts';
 import { DEFAULT_KEEP } from './default-keep.ts';
+import { ANSWER_MS } from './line-watch.ts';
 import type { BackupContext } from './make-backup.ts';
 
 /** Delay before the next attempt if a backup was spared, and after an error. Each lists the whole destination. */
@@ -32,15 +37,23 @@ const LISTS = [MANIFEST, UPLOAD_PLAN] as const;
 
 type RetainingStorage = Pick<BackupStorage, 'folders' | 'text' | 'remove'>;
 
-/** See `liveParentsOf`. */
-type LiveParents = (
-  folders: readonly BackupFolder[],
-  line: string,
-) => Promise<readonly string[] | undefined>;
+/** What the other lines of a cluster mean for the retention of one line (LINE). */
+export interface Scope {
+  /** See `JudgedLine.sharedUpTo`. */
+  readonly sharedUpTo: number;
+  /** The lines that nobody uses any more, the oldest first. */
+  readonly displaced: readonly string[];
+  /** Only the backups after this index displace those lines. */
+  readonly displacingAfter: number;
+}
+
+const ONLY_LINE: Scope = { sharedUpTo: 0, displaced: [], displacingAfter: 0 };
 
 /** A folder of a cluster, with the manifest that it has or was to get; undefined = there is no readable one. */
 interface OwnFolder extends BackupFolder, BackupName {
   readonly manifest: Manifest | undefined;
+  /** True if the destination refuses to read the manifest, as in cold storage. */
+  readonly isUnreadable?: boolean;
 }
 
 export interface Retained {
@@ -55,6 +68,8 @@ export class Retention {
   readonly #context: BackupContext;
   /** The last attempt: after which backup it was made, whether it has removed everything, and what went wrong. */
   #attempt = { name: '', isDone: false, problem: '', retryAt: 0 };
+  /** Names the lines that looked unused at the last attempt, and says since when. */
+  #unused = { names: '', since: 0 };
 
   constructor(context: BackupContext) {
     this.#context = context;
@@ -68,6 +83,8 @@ export class Retention {
   /** Makes an attempt if one is due. `name` is the newest backup. Never fails. */
   async apply(name: string, signal: AbortSignal): Promise<void> {
     const { storage, schedule, platform, log } = this.#context;
+    const { keep = DEFAULT_KEEP } = schedule;
+    if (keep === 'all') return;
     const before = this.#attempt;
     const isWaiting = before.isDone || platform.clock.now() < before.retryAt;
     if (signal.aborted || (before.name === name && isWaiting)) return;
@@ -75,11 +92,7 @@ export class Retention {
     try {
       // The backup is not there if the destination has changed. The log supervisor then asks for a new one.
       const newest = await findManifest(storage, name, signal);
-      const liveParents: LiveParents = (folders, line) =>
-        liveParentsOf(this.#context, folders, line, signal);
-      const { kept = [], isDone = true } = newest
-        ? await removeOld(storage, newest, schedule.keep ?? DEFAULT_KEEP, signal, liveParents)
-        : {};
+      const { kept = [], isDone = true } = newest ? await this.#remove(newest, keep, signal) : {};
       const isMixed =
         storage.encryptionKey === undefined &&
         kept.some(({ manifest }) => manifest !== undefined && isEncryptedBackup(manifest));
@@ -91,20 +104,73 @@ export class Retention {
     const pauseMs = outcome.problem === '' ? SPARED_MS : RETRY_MS;
     this.#attempt = { name, ...outcome, retryAt: platform.clock.now() + pauseMs };
   }
+
+  /** Calls `removeUnfinished` for the backup that this member has claimed. Throws the errors of the storage. */
+  async makeSpace(
+    folders: readonly BackupFolder[],
+    line: string,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { storage, schedule } = this.#context;
+    await storage.removeStaged(line);
+    if (schedule.keep === 'all') return;
+    const listing = await listLines(this.#context, folders, line, signal);
+    const { sharedUpTo = 0 } = judgeLines(listing, line).get(line) ?? {};
+    const own = foldersOfCluster(folders, line).filter(
+      ({ index, files }) => index > sharedUpTo || files.has(MANIFEST),
+    );
+    await removeUnfinished(storage, own, line, signal);
+  }
+
+  async #remove(newest: Manifest, keep: number, signal: AbortSignal): Promise<Retained> {
+    const { storage, platform } = this.#context;
+    let isWaiting = false;
+    const retained = await removeOld(storage, newest, keep, signal, async (folders) => {
+      const scope = await this.#scopeOf(newest.cluster, folders, signal);
+      const [names, now] = [JSON.stringify(scope), platform.clock.now()];
+      if (names !== this.#unused.names) this.#unused = { names, since: now };
+      // A line looks unused until its cluster has noticed that, and has made it grow.
+      isWaiting = scope.displaced.length > 0 && now - this.#unused.since < ANSWER_MS;
+      return isWaiting ? { ...scope, displaced: [] } : scope;
+    });
+    return { ...retained, isDone: retained.isDone && !isWaiting };
+  }
+
+  /** Also removes the operator's decisions once the lines that they have retired are gone. */
+  async #scopeOf(
+    line: string,
+    folders: readonly BackupFolder[],
+    signal: AbortSignal,
+  ): Promise<Scope> {
+    const listing = await listLines(this.#context, folders, line, signal);
+    const verdict = judgeLines(listing, line);
+    const { state, sharedUpTo } = must(verdict.get(line));
+    if (state !== 'current') return { ...ONLY_LINE, sharedUpTo };
+    if (linesIn(verdict, 'retired', 'retired but in use').length === 0)
+      await removeDecisions(this.#context.storage, folders, line, signal).catch(ignoreUnreadable);
+    const all = clustersIn(folders);
+    // An earlier line that the verdict lacks has only interrupted uploads.
+    const unused = [
+      ...linesIn(verdict, 'abandoned', 'retired'),
+      ...linesBefore(all, line).filter((each) => !verdict.has(each)),
+    ];
+    const displacingAfter = listing.decision?.ends?.get(line) ?? 0;
+    return { sharedUpTo, displaced: linesOf(unused, line), displacingAfter };
+  }
 }
 
 /**
  * Removes a cluster's oldest backups so that `keep` intact ones remain, and the remains of interrupted ones. It does so
  * only if the destination lists `newest` with all its files; otherwise it throws BACKUP_DAMAGED. It never removes
- * `newest`, a later backup, backups of other clusters, or files that Quorate has not written. It also spares the
- * earlier lines that are still in use.
+ * `newest`, a later backup, backups of other clusters, or files that Quorate has not written. `scopeOf` says what
+ * the other lines of the cluster mean.
  */
 export async function removeOld(
   storage: RetainingStorage,
   newest: Manifest,
   keep: number,
   signal?: AbortSignal,
-  liveParents?: LiveParents,
+  scopeOf?: (folders: readonly BackupFolder[]) => Promise<Scope>,
 ): Promise<Retained> {
   const folders = await storage.folders(signal);
   const own = foldersOfCluster(folders, newest.cluster);
@@ -112,27 +178,29 @@ export async function removeOld(
   const replacement = own.find((folder) => folder.name === name);
   if (replacement === undefined || !isIntact({ ...replacement, manifest: newest }))
     throw new QuorateError('BACKUP_DAMAGED', `the newest backup, ${name}, is not complete`);
+  const { sharedUpTo, displaced, displacingAfter } = (await scopeOf?.(folders)) ?? ONLY_LINE;
   const older: OwnFolder[] = [];
   for (const folder of own.slice(0, own.indexOf(replacement)).reverse())
-    older.push(await describe(storage, folder, signal));
-  const kept = chooseKept(older, newest, keep);
+    older.push(await describeOld(storage, folder, signal));
+  const shared = older.filter(({ index }) => index <= sharedUpTo);
+  const unshared = older.filter(({ index }) => index > sharedUpTo);
+  const kept = [...chooseKept(unshared, newest, keep), ...shared];
   const needed = foldersThatContinue(newest, [replacement, ...kept], [replacement, ...older]);
   const unwanted = older.filter((folder) => !kept.includes(folder));
   const removable = unwanted.filter(({ name }) => !needed.has(name));
   // Without a manifest, as after an upload by an older release, delete the file names that the newest backup has.
   for (const folder of removable) await remove(storage, folder, folder.manifest ?? newest, signal);
-  const manifests = [newest, ...older.filter(isIntact).map(({ manifest }) => manifest)];
-  const scheduled = manifests.filter((manifest) => manifest?.isExtra !== true).length;
-  const live = (await liveParents?.(folders, newest.cluster)) ?? [];
-  const abandoned = linesBefore(clustersIn(folders), newest.cluster)
-    .filter((line) => !live.includes(line))
-    .flatMap((line) => foldersOfCluster(folders, line));
+  const scheduled = [
+    newest,
+    ...older.filter(isIntact).flatMap(({ manifest }) => manifest ?? []),
+  ].filter(({ index, isExtra }) => index > displacingAfter && isExtra !== true).length;
+  const abandoned = displaced.flatMap((line) => foldersOfCluster(folders, line));
   await removeAbandoned(storage, abandoned, newest, keep - scheduled, signal);
   return { kept, isDone: removable.length === unwanted.length };
 }
 
 /**
- * Removes all but the last `keep` backups of the lines before that of `newest`. Those lines have acknowledged writes
+ * Removes all but the last `keep` backups of abandoned and retired lines. Those lines have acknowledged writes
  * that exist nowhere else, so only scheduled backups displace them, and the first backup of a line counts as extra.
  */
 async function removeAbandoned(
@@ -144,10 +212,11 @@ async function removeAbandoned(
 ): Promise<void> {
   const kept: OwnFolder[] = [];
   for (const listed of abandoned.toReversed()) {
-    const folder = await describe(storage, listed, signal);
+    const folder = await describeOld(storage, listed, signal);
     const last = kept.find(({ cluster }) => cluster === folder.cluster);
-    const hasEnd =
-      last?.manifest && foldersThatContinue(last.manifest, [last], [last, folder]).size > 0;
+    const hasEnd = last?.isUnreadable
+      ? lastIndexIn(folder) > lastIndexIn(last)
+      : last?.manifest && foldersThatContinue(last.manifest, [last], [last, folder]).size > 0;
     if (kept.length >= keep && !hasEnd)
       await remove(storage, folder, folder.manifest ?? newest, signal);
     else if (isIntact(folder)) kept.push(folder);
@@ -155,17 +224,16 @@ async function removeAbandoned(
 }
 
 /**
- * Removes the interrupted uploads and staged files of a cluster, which may be what fills the destination. Only the
+ * Removes the interrupted uploads of a line, which may be what fills the destination. Only the
  * member that has claimed the next backup may call this, since nobody else is making one then. An upload keeps its log
  * for as long as that reaches further than the log of the newest backup, since a restore reads it.
  */
 export async function removeUnfinished(
-  storage: RetainingStorage & Pick<BackupStorage, 'removeStaged'>,
+  storage: RetainingStorage,
   folders: readonly BackupFolder[],
   cluster: string,
   signal: AbortSignal,
 ): Promise<void> {
-  await storage.removeStaged(cluster);
   const own = foldersOfCluster(folders, cluster);
   const finished = own.filter(({ files }) => files.has(MANIFEST));
   if (finished.length === own.length) return;
@@ -173,9 +241,10 @@ export async function removeUnfinished(
   const newest = last && (await describe(storage, last, signal)).manifest;
   const needed = newest ? foldersThatContinue(newest, finished, own) : new Set<string>();
   for (const folder of own.filter((folder) => !finished.includes(folder))) {
-    const { manifest } = await describe(storage, folder, signal);
+    const upload = await describe(storage, folder, signal);
+    const { manifest } = upload;
     if (manifest === undefined) continue;
-    if (!needed.has(folder.name)) await remove(storage, folder, manifest, signal);
+    if (!needed.has(folder.name)) await remove(storage, upload, manifest, signal);
     else await storage.remove(folder.name, databaseFiles(folder, manifest), signal);
   }
 }
@@ -234,16 +303,29 @@ async function describe(
   return { ...folder, manifest };
 }
 
+/** Like `describe`, for a backup that may be in cold storage by now. That must not stop the removal of the others. */
+async function describeOld(
+  storage: RetainingStorage,
+  folder: BackupFolder & BackupName,
+  signal: AbortSignal | undefined,
+): Promise<OwnFolder> {
+  const described = await describe(storage, folder, signal).catch(ignoreUnreadable);
+  return described ?? { ...folder, manifest: undefined, isUnreadable: true };
+}
+
 /** Removes the files that Quorate wrote. The databases go first, so that the rest no longer passes for a backup. */
 async function remove(
   storage: RetainingStorage,
-  folder: BackupFolder,
+  folder: OwnFolder,
   manifest: Manifest,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { name, files } = folder;
   const steps = [
-    databaseFiles(folder, manifest),
+    // Otherwise the file of a deleted database would stay for good, since no readable manifest names it.
+    folder.isUnreadable
+      ? [...files.keys()].filter((file) => file.endsWith('.sqlite'))
+      : databaseFiles(folder, manifest),
     [...files.keys()].filter(isLogFile),
     LISTS.filter((file) => files.has(file)),
   ];

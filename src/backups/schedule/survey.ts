@@ -1,19 +1,16 @@
-import { type BackupReport, type Clock, ignore, parseBackupName } from '../../common/base/index.ts';
+import { type BackupReport, type Clock, parseBackupName } from '../../common/base/index.ts';
 import { clustersIn, foldersOfCluster } from '../storage/catalogue.ts';
 import { keyIdsOf } from '../storage/encrypted-files.ts';
-import { linesBefore, selectorOf } from '../storage/lines.ts';
+import { linesBefore } from '../storage/lines.ts';
 import { MANIFEST, type Manifest } from '../storage/manifest.ts';
-import { type BackupStorage, readManifest } from '../storage/storage.ts';
+import { type BackupStorage, usableManifest } from '../storage/storage.ts';
 
-/** While backups lack their key or are abandoned, the survey is repeated this often, to notice their deletion. */
+/** While backups lack their key, the survey is repeated this often, to notice their deletion. */
 const REPEAT_MS = 60_000;
 /** Delay before a survey that has failed is tried again. */
 const RETRY_MS = 10_000;
 
-type BackupFindings = Pick<
-  BackupReport,
-  'place' | 'keyIds' | 'locked' | 'damaged' | 'abandonedLines'
->;
+type BackupFindings = Pick<BackupReport, 'place' | 'keyIds' | 'locked' | 'damaged'>;
 type Summary = Pick<Manifest, 'keyId'> & Pick<BackupFindings, 'damaged'>;
 
 /** Finds out for the status what could not be restored: damaged databases, and backups whose key this member lacks. */
@@ -42,8 +39,8 @@ export class BackupSurvey {
     const backups = (await this.#storage.folders(signal)).filter(({ files }) =>
       files.has(MANIFEST),
     );
-    const abandoned = linesBefore(clustersIn(backups), cluster);
-    for (const { name } of [...abandoned, cluster].flatMap((line) =>
+    const earlier = linesBefore(clustersIn(backups), cluster);
+    for (const { name } of [...earlier, cluster].flatMap((line) =>
       foldersOfCluster(backups, line),
     )) {
       const summary = this.#summaries.get(name) ?? (await this.#summarize(name, signal));
@@ -58,7 +55,6 @@ export class BackupSurvey {
       keyIds,
       locked,
       damaged: summaries.get(newest)?.damaged,
-      ...(abandoned.length > 0 && { abandonedLines: abandoned.map(selectorOf) }),
     };
     this.#summaries = summaries;
     this.#retryAt = 0;
@@ -67,15 +63,12 @@ export class BackupSurvey {
 
   #isCurrent(newest: string): boolean {
     if (this.#surveyed?.newest !== newest) return false;
-    const { locked, abandonedLines } = this.findings;
-    const hasNoFindings = locked?.length === 0 && abandonedLines === undefined;
+    const hasNoFindings = this.findings.locked?.length === 0;
     return hasNoFindings || this.#clock.now() - this.#surveyed.at < REPEAT_MS;
   }
 
   async #summarize(name: string, signal: AbortSignal): Promise<Summary | undefined> {
-    const manifest = await readManifest(this.#storage, name, signal).catch(
-      ignore('BACKUP_DAMAGED'),
-    );
+    const manifest = await usableManifest(this.#storage, name, signal);
     return manifest && { keyId: manifest.keyId, damaged: damagedIn(manifest) };
   }
 }

@@ -156,7 +156,7 @@ test('a destination that damages every backup gets new ones less and less often'
   for (let i = 0; i < 10; i++) {
     const start = destination.now;
     destination.verifier.follow(`lost-${i}`);
-    expect(await destination.after(0)).toContain('is damaged');
+    expect(await destination.after(0)).toContain('is not in');
     while (destination.verifier.toReplace === undefined) destination.now += 1_000;
     pauses.push((destination.now - start) / 1_000);
   }

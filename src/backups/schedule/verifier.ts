@@ -24,6 +24,7 @@ const SILENT_MS = 300_000;
  */
 const REPLACE_MS = 30_000;
 const REPLACE_MS_MAX = 3_600_000;
+const ABSENT = 'all its files are missing';
 
 type VerifierPlatform = Pick<BackupPlatform, 'clock' | 'gunzip'>;
 
@@ -106,6 +107,8 @@ export class BackupVerifier {
     if (damage?.isConfirmed === true) {
       const when =
         this.toReplace === undefined ? ' after a pause, because earlier ones were damaged too' : '';
+      if (damage.what === ABSENT)
+        return `the newest backup, ${name}, is not in ${this.#storage.url}. A new backup will be made${when}. Unless you have changed the destination, check what deletes files there`;
       return `${backup} is damaged: ${damage.what}. A new backup will be made${when}. Check the destination, and what else changes files there`;
     }
     if (failure !== undefined && failure.until - failure.since >= FAILING_MS)
@@ -152,8 +155,7 @@ export class BackupVerifier {
     signal: AbortSignal,
   ): Promise<string | undefined> {
     const listed = files.get(MANIFEST);
-    if (listed === undefined)
-      return files.size === 0 ? 'all its files are missing' : `${MANIFEST} is missing`;
+    if (listed === undefined) return files.size === 0 ? ABSENT : `${MANIFEST} is missing`;
     const known = evidence.manifest;
     if (known?.version !== listed.version || this.#now - known.readAt >= REREAD_MS) {
       const parsed = await this.#readManifest(evidence, signal).catch(ignore('BACKUP_DAMAGED'));

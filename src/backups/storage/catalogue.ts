@@ -3,17 +3,20 @@ import { join } from 'node:path';
 import {
   type BackupName,
   compareBackups,
+  messageOf,
   parseBackupName,
   parseLine,
   QuorateError,
 } from '../../common/base/index.ts';
 import { inParallel } from '../../common/platform/index.ts';
 import type { S3Options } from '../options.ts';
+import { isDecision } from './decisions.ts';
 import { logFilesIn, logOf, steadyTimes } from './log-files.ts';
 import { backupName, MANIFEST, type Manifest, parseManifest } from './manifest.ts';
 import { openStorage } from './open-storage.ts';
 import { S3_URL } from './s3-options.ts';
 import type { BackupFolder, BackupStorage } from './storage.ts';
+import { ignoreUnreadable } from './unreadable.ts';
 
 /** Number of manifests that are read at the same time. */
 const AT_ONCE = 16;
@@ -91,7 +94,7 @@ export async function openSource(
 
 /** Lists all backups, the oldest first. Reads only manifests, not databases. */
 export async function listBackups(source: BackupSource): Promise<readonly ListedBackup[]> {
-  const found = oldestFirst(await source.folders());
+  const found = oldestFirst(await source.folders()).filter((folder) => !isDecision(folder));
   return await inParallel(found, AT_ONCE, (folder) => describeBackup(source.storage, folder));
 }
 
@@ -105,8 +108,10 @@ async function describeBackup(storage: BackupStorage, folder: BackupFolder): Pro
     const { time, node, databases } = manifest;
     return { name, time, loggedTo, problem: missingFile(folder, manifest), node, databases };
   } catch (error) {
-    if (!(error instanceof QuorateError) || error.code !== 'BACKUP_DAMAGED') throw error;
-    return { name, problem: error.message };
+    if (error instanceof QuorateError && error.code === 'BACKUP_DAMAGED')
+      return { name, problem: error.message };
+    ignoreUnreadable(error);
+    return { name, problem: `is unreadable: ${messageOf(error)}` };
   }
 }
 
@@ -204,7 +209,7 @@ export function chooseBackup(
 ): ChosenBackup {
   const skipped: string[] = [];
   const backups: NamedFolder[] = [];
-  for (const folder of folders) {
+  for (const folder of folders.filter((each) => !isDecision(each))) {
     const problem = problemOf(folder);
     const name = parseBackupName(folder.name);
     const named = name && { ...folder, ...name };

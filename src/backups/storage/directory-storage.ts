@@ -102,6 +102,19 @@ export class DirectoryStorage implements BackupStorage {
     );
   }
 
+  async addFolder(folder: string, file: string, text: string): Promise<void> {
+    const path = join(this.url, folder);
+    await this.#run('written', async () => {
+      await fs.mkdir(path);
+      await writeDurable(join(path, file), Buffer.from(text));
+      // The nodes may run as another user than this command.
+      await fs.chmod(join(path, file), 0o644);
+      await fs.chmod(path, 0o755);
+      await syncDirectory(path);
+      await syncDirectory(this.url);
+    });
+  }
+
   async #folder(name: string, isLogOnly = false): Promise<BackupFolder> {
     const files = new Map<string, number>();
     let isForbidden = false;

@@ -18,13 +18,13 @@ export function linesOf(all: readonly string[], name: string): string[] {
     .sort((one, other) => parseLine(one).number - parseLine(other).number);
 }
 
-/** Returns the lines among `all` that were abandoned before the line `name` began, the oldest first. */
+/** Returns the lines among `all` that began before the line `name`, the oldest first. */
 export function linesBefore(all: readonly string[], name: string): string[] {
   return linesOf(all, name).filter((each) => parseLine(each).number < parseLine(name).number);
 }
 
-/** Returns a name for a line that follows the line `name`, and all other lines of its cluster among `all`. */
-export function nextLine(all: readonly string[], name: string): string {
+/** Returns a name for a line that follows the line `name`, all others of its cluster among `all`, and the number `used`. */
+export function nextLine(all: readonly string[], name: string, used: number): string {
   const { origin, number } = parseLine(linesOf([...all, name], name).at(-1) ?? name);
-  return `${origin}line${number + 1}`;
+  return `${origin}line${Math.max(number, used) + 1}`;
 }

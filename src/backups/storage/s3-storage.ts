@@ -58,6 +58,10 @@ export class S3Storage implements BackupStorage {
     );
   }
 
+  async addFolder(folder: string, file: string, text: string): Promise<void> {
+    await this.#client.put(`${folder}/${file}`, Buffer.from(text));
+  }
+
   async versions(folder: string, signal?: AbortSignal): Promise<ReadonlyMap<string, FileVersion>> {
     // Only the newest backup is verified. The next one may be being uploaded.
     for (const key of this.#written.keys()) {

@@ -54,6 +54,8 @@ export interface BackupStorage {
     signal?: AbortSignal,
     encryptionKey?: string,
   ): Promise<void>;
+  /** Creates a folder that is no backup, with one small file, which is not encrypted and which every user may read. */
+  addFolder(folder: string, file: string, text: string): Promise<void>;
   /** Lists the files of one backup folder with their versions; none if it does not exist. Slower than `folder`. */
   versions(folder: string, signal?: AbortSignal): Promise<ReadonlyMap<string, FileVersion>>;
   /** Reads a file of any size, which is not decrypted. */

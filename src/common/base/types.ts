@@ -68,6 +68,8 @@ export interface BackupReport {
   readonly history?: 'own' | 'foreign' | 'pending' | 'unknown' | undefined;
   /** The lines of backups from before a revert to a snapshot, each as `--cluster` selects it. */
   readonly abandonedLines?: readonly string[] | undefined;
+  /** The lines that `quorate lines keep` has retired, and that may have been written to since. */
+  readonly retiredLinesInUse?: readonly string[] | undefined;
   /** No backup is outstanding because of a log entry up to this index (see `NodeStatus.mismatchIndex`). */
   readonly takenAfter?: number | undefined;
 }

@@ -52,6 +52,7 @@ export {
   storeFormatRecord,
 } from './state-files/format-file.ts';
 export { loadFounder, storeFounder } from './state-files/founder-file.ts';
+export { LAST_RECOVERY_FILE, type LastRecovery } from './state-files/last-recovery-file.ts';
 export { type KnownNode, loadMembers, storeMembers } from './state-files/members-file.ts';
 export { loadMismatch, storeMismatch } from './state-files/mismatch-file.ts';
 export { finishRecovery, loadRecovery, withoutReplacedLog } from './state-files/recovery-file.ts';

@@ -4,6 +4,7 @@ import {
   ARCHIVE_RECORDS,
   encodeRun,
   entryChecksum,
+  LAST_RECOVERY_FILE,
   LATE_RUN_MS,
   RUN_ENTRIES_MAX,
   type Upload,
@@ -136,6 +137,7 @@ export async function readLogEvidence(node: MarkingNode, upTo: number): Promise<
     ? await node.archivedWrites.run(async () => ({
         archived: await ARCHIVE_RECORDS.confirmed.load(node.options.disk),
         archiving: await ARCHIVE_RECORDS.begun.load(node.options.disk),
+        recovery: upTo > 0 ? await LAST_RECOVERY_FILE.load(node.options.disk) : undefined,
       }))
     : undefined;
   return { applied, checksums, commitMs, ...records, recoveredAt: recoveryIndex(node) };

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { type DiskFault, SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { must, QuorateError, SeededRandom } from '../../common/base/index.ts';
-import { openLog } from '../log/index.ts';
+import { LAST_RECOVERY_FILE, openLog } from '../log/index.ts';
 import { databaseImages } from './database-images.ts';
 import { readDirectory } from './read-directory.ts';
 import { rebuildCluster } from './rebuild-cluster.ts';
@@ -18,6 +18,7 @@ const INDEX = Date.UTC(2026);
 
 /** Files in which the directory remembers its cluster. */
 const MEMORY = ['quorate-cluster', 'quorate-members', 'quorate-start'];
+const NO_MEMORY = ['quorate-floor', LAST_RECOVERY_FILE.name];
 
 function diskOf(seed: number): SimulatedDisk {
   const disk = new SimulatedDisk({ random: new SeededRandom(seed) });
@@ -47,7 +48,7 @@ async function stateOf(
     members: members.map(({ id }) => id).join(),
     end: `${lastTerm}:${lastIndex}`,
     data: hash.digest('hex'),
-    memory: disk.names().filter((name) => name.startsWith('quorate-') && name !== 'quorate-floor'),
+    memory: disk.names().filter((name) => name.startsWith('quorate-') && !NO_MEMORY.includes(name)),
   };
 }
 
@@ -76,6 +77,9 @@ test('a recovery keeps all data and only its own node, and can be repeated', asy
     end: `3:${INDEX + 1}`,
     memory: [],
   });
+  const [lastTerm, lastIndex] = before.end.split(':').map(Number);
+  const recorded = await LAST_RECOVERY_FILE.load(disk.mount());
+  expect(recorded).toMatchObject({ lastTerm, lastIndex, index: INDEX + 1 });
 });
 
 test('a checkpoint does not disturb a recovery, and is not used after it', async () => {

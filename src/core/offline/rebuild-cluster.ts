@@ -10,7 +10,13 @@ import {
   encodeSnapshotHeader,
   snapshotContentBytes,
 } from '../../common/wire/index.ts';
-import { DirectoryView, finishRecovery, replaceLog } from '../log/index.ts';
+import {
+  DirectoryView,
+  finishRecovery,
+  LAST_RECOVERY_FILE,
+  type LastRecovery,
+  replaceLog,
+} from '../log/index.ts';
 import { databaseImages } from './database-images.ts';
 import type { ScratchSpace } from './overlay.ts';
 import { readDirectory } from './read-directory.ts';
@@ -63,9 +69,18 @@ export async function rebuildCluster(disk: Disk, options: RebuildOptions): Promi
       snapshotContentBytes(databases),
       snapshotOf(view, content, progress),
     );
+    // The recovery has taken effect. Without this record, the backups merely stay in their line, beyond a gap.
+    await recordEnd(disk, { lastIndex, lastTerm, index }).catch(() => undefined);
   } finally {
     await view.close();
   }
+}
+
+/** A recovery that only repeats the previous one has given up the same entries. */
+async function recordEnd(disk: Disk, recovery: LastRecovery): Promise<void> {
+  const previous = await LAST_RECOVERY_FILE.load(disk);
+  const first = previous?.index === recovery.lastIndex ? previous : recovery;
+  await LAST_RECOVERY_FILE.store(disk, { ...first, index: recovery.index });
 }
 
 async function* snapshotOf(

@@ -69,10 +69,10 @@ test('a backlog is uploaded although the destination fails at first', async () =
   const node = await backedUp(await (await newHost()).start({ threads: true }));
   s3.fault = () => UNAVAILABLE;
   for (let i = 0; i < 20; i++) await write(node, IS_FULL_RUN ? 600_000 : 150_000);
-  // The final upload begins by looking for the manifest.
+  // The final upload begins by listing the folders.
   let attempts = 0;
   s3.fault = ({ query }) => {
-    if (query.get('start-after')?.includes('quorate-backup')) attempts++;
+    if (query.has('delimiter')) attempts++;
     return attempts < 3 ? UNAVAILABLE : undefined;
   };
   await node.close();

@@ -160,6 +160,7 @@ export const STATUS_FIELDS = {
       damaged: optional(listOf(text())),
       history: optional(oneOf('own', 'foreign', 'pending', 'unknown')),
       abandonedLines: optional(listOf(text())),
+      retiredLinesInUse: optional(listOf(text())),
       archivedIndex: optional(count),
       takenAfter: optional(count),
     }),
