@@ -89,8 +89,11 @@ export interface Calls {
   admitBackup(file: ReplicatedFile, source: string | undefined): void;
   /** Returns the name of the database; undefined for one in memory. */
   open(id: number, options: OpenOptions): string | undefined;
-  /** From now on, the connection behaves as if there were no built-in REGEXP. */
-  hideRegexp(id: number): void;
+  /**
+   * From now on, the connection behaves as if there were no built-in REGEXP. It cannot if a temporary view or trigger already
+   * calls that. Then nothing changes, and the result is the name of that object.
+   */
+  hideRegexp(id: number): string | undefined;
   /** Throws if SQLite cannot compile the statement. */
   compile(id: number, sql: string): Compiled;
   /** Only the caller's thread notices when the program changes its time zone. */

@@ -3,8 +3,9 @@ import { foldCase } from '../../common/sql/index.ts';
 
 const REASON =
   "because statements run on the cluster's leader, which cannot call into this process";
-/** SQLite's messages. The second is for a function in a table's definition, and the third for REGEXP in a stored schema. */
-const MISSING = /(?:no such function:|unknown function:|unsafe use of) ["`[]?([^\s"`\](;,]+)/;
+/** SQLite's messages. The second is for a function in a table's definition, and the last two are about the built-in REGEXP. */
+const MISSING =
+  /(?:no such function:|unknown function:|unsafe use of|arguments to function) ["`[]?([^\s"`\](;,]+)/;
 /** The drivers lack this function, so programs register their own, and give it different meanings. */
 const REGEXP = 'regexp';
 
@@ -14,11 +15,11 @@ const REGEXP = 'regexp';
  */
 export class OwnFunctions {
   readonly #rowsOf: (sql: string) => Value[][];
-  readonly #hideRegexp: () => void;
+  readonly #hideRegexp: () => string | undefined;
   readonly #names = new Set<string>();
   #builtIn: ReadonlySet<Value> | undefined;
 
-  constructor(rowsOf: (sql: string) => Value[][], hideRegexp: () => void) {
+  constructor(rowsOf: (sql: string) => Value[][], hideRegexp: () => string | undefined) {
     this.#rowsOf = rowsOf;
     this.#hideRegexp = hideRegexp;
   }
@@ -30,8 +31,13 @@ export class OwnFunctions {
   /** Throws NOT_SUPPORTED for the name of a built-in function, which would silently answer in its place. REGEXP is hidden instead. */
   register(name: string): void {
     this.#builtIn ??= new Set(this.#rowsOf('SELECT lower(name) FROM pragma_function_list').flat());
-    if (foldCase(name) === REGEXP) this.#hideRegexp();
-    else if (this.#builtIn.has(foldCase(name))) {
+    if (foldCase(name) === REGEXP) {
+      const caller = this.#hideRegexp();
+      if (caller !== undefined) {
+        const text = `Quorate: regexp() cannot be registered, because the temporary view or trigger ${caller} would go on using the built-in one: drop it first`;
+        throw new QuorateError('NOT_SUPPORTED', text);
+      }
+    } else if (this.#builtIn.has(foldCase(name))) {
       const text = `Quorate: the built-in function ${name}() cannot be replaced, ${REASON}: use the built-in one, or compute the value in JavaScript`;
       throw new QuorateError('NOT_SUPPORTED', text);
     }

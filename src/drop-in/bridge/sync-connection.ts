@@ -108,7 +108,7 @@ export class SyncConnection {
     (sql) => this.query(sql, [], { bigints: false, rows: 'all' }).rows,
     () => {
       this.#compiled.clear();
-      this.#call('hideRegexp', [this.#id]);
+      return this.#call('hideRegexp', [this.#id]);
     },
   );
 

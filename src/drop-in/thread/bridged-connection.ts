@@ -36,7 +36,7 @@ import {
 } from '../protocol.ts';
 import { deserialize, serialized } from './copies.ts';
 import type { LeaderWatch } from './leader-watch.ts';
-import { callsRegexp } from './regexp-calls.ts';
+import { callsRegexp, type RegexpProbe, temporaryCallsRegexp } from './regexp-calls.ts';
 
 interface Place {
   readonly database: Database;
@@ -46,6 +46,7 @@ interface Place {
 }
 
 const TEMPORARY = "SELECT 1 FROM pragma_table_list(?) WHERE schema = 'temp'";
+const TEMPORARY_CODE = "SELECT name, sql FROM sqlite_temp_schema WHERE type IN ('view', 'trigger')";
 
 /** For each database, the connection of this thread whose transaction has the write lock. */
 const writers = new WeakMap<Database, BridgedConnection>();
@@ -113,20 +114,28 @@ export class BridgedConnection {
     return await watch[cleansUp ? 'limit' : 'run'](database, this.#settings.busy_timeout, call);
   }
 
-  hideRegexp(): void {
+  async hideRegexp(): Promise<string | undefined> {
+    const { rows } = await this.#watched(() => this.#connection.execute(TEMPORARY_CODE, []));
+    for (const [name, definition] of rows)
+      if (await temporaryCallsRegexp(String(definition), this.#regexpProbe)) return String(name);
     this.#hidesRegexp = true;
+    return undefined;
   }
 
-  /** Throws what SQLite would without the built-in REGEXP, if the statement calls it. */
-  async #refuseRegexp(sql: string): Promise<void> {
-    const isCalled = await callsRegexp(sql, {
+  get #regexpProbe(): RegexpProbe {
+    return {
       compile: (probe) => this.#describe(probe),
       isTemporary: async (table) => {
         const found = await this.#watched(() => this.#connection.execute(TEMPORARY, [table]));
         return found.rows.length > 0;
       },
-    });
-    if (isCalled) throw new QuorateError('SQLITE_ERROR', 'no such function: REGEXP');
+    };
+  }
+
+  /** Throws what SQLite would without the built-in REGEXP, if the statement calls it. */
+  async #refuseRegexp(sql: string): Promise<void> {
+    if (await callsRegexp(sql, this.#regexpProbe))
+      throw new QuorateError('SQLITE_ERROR', 'no such function: REGEXP');
   }
 
   async compile(text: string): Promise<Compiled> {

@@ -28,8 +28,24 @@ export async function callsRegexp(sql: string, probe: RegexpProbe): Promise<bool
   return false;
 }
 
-/** Whether a statement stores a view or trigger. SQLite keeps REGEXP out of those, and only their use fails. */
+/** Whether an existing temporary view or trigger calls REGEXP. `definition` is its SQL in `sqlite_temp_schema`. */
+export function temporaryCallsRegexp(definition: string, probe: RegexpProbe): Promise<boolean> {
+  const words = wordsOf(definition);
+  // Under its own name, SQLite would say that it exists, and parse no further.
+  const body = definition.slice(words[nameAt(words, 2).end].start);
+  return callsRegexp(`CREATE TEMP ${words[1].text} quorate_probe ${body}`, probe);
+}
+
+/**
+ * Whether a statement stores a definition. SQLite itself keeps REGEXP out of those. It refuses a table or index unless that
+ * exists already, and a view or trigger when it is used.
+ */
 async function isStored(words: readonly Word[], probe: RegexpProbe): Promise<boolean> {
+  if (isAt(words, 0, 'create', 'index') || isAt(words, 0, 'create', 'unique')) return true;
+  if (isAt(words, 0, 'create', 'table')) {
+    const { schema, end } = nameAt(words, 2);
+    return schema !== 'temp' && !isAt(words, end, 'as');
+  }
   if (isAt(words, 0, 'create', 'view')) return nameAt(words, 2).schema !== 'temp';
   if (!isAt(words, 0, 'create', 'trigger')) return false;
   const trigger = nameAt(words, 2);

@@ -108,10 +108,15 @@ test("the built-in REGEXP never answers in place of the application's own", asyn
     db.function('REGEXP', (pattern, text) => 1);
     db.exec(\`CREATE VIEW stored AS SELECT 'a' REGEXP 'a'; CREATE TABLE log (a REFERENCES regexp (regexp));
       CREATE TRIGGER logs AFTER INSERT ON log WHEN new.a REGEXP 'a' BEGIN SELECT 1; END;
+      CREATE TABLE IF NOT EXISTS log (a CHECK (a REGEXP 'a'));
       INSERT INTO regexp (regexp) SELECT regexp || '!' FROM regexp AS regexp\`);
     const uses = [
       "SELECT regexp, \\"regexp\\"('a', regexp) FROM regexp",
       "SELECT 'a' NOT REGEXP ('b')",
+      "SELECT regexp('a', 'A', 'i')",
+      "CREATE TABLE checked (a CHECK (a REGEXP 'a'))",
+      "CREATE TABLE copied AS SELECT 'a' REGEXP 'a'",
+      "CREATE UNIQUE INDEX partial ON log (a) WHERE a REGEXP 'a'",
       'SELECT * FROM stored',
       "INSERT INTO log VALUES (NULL)",
       "CREATE TABLE later (a); SELECT regexp('a', a) FROM later",
@@ -122,6 +127,21 @@ test("the built-in REGEXP never answers in place of the application's own", asyn
     const typo = codeOf(() => db.prepare('SELECT regexp FROM regexp WHERE AND'));
     print(builtIn, [...new Set(codes)], typo, db.prepare('SELECT count(regexp) FROM regexp').pluck().get());`);
   expect(printed).toEqual([1, ['NOT_SUPPORTED'], 'SQLITE_ERROR', 2]);
+});
+
+test('regexp cannot be registered while a temporary view or trigger calls the built-in one', async () => {
+  const printed = await run(`
+    const db = new Database('temporary-regexp.db');
+    const register = () => codeOf(() => db.function('regexp', (pattern, text) => 1));
+    db.exec(\`CREATE TABLE rule (regexp); CREATE TEMP VIEW names AS SELECT regexp FROM rule;
+      CREATE TEMP VIEW "my view" (a) AS SELECT 'a' REGEXP 'A'\`);
+    const withView = register();
+    db.exec(\`DROP VIEW "my view"; CREATE TEMP TRIGGER t AFTER INSERT ON rule BEGIN SELECT regexp('a', 'A'); END\`);
+    const withTrigger = register();
+    db.exec('DROP TRIGGER t');
+    db.function('regexp', (pattern, text) => 1);
+    print(withView, withTrigger, db.prepare('SELECT * FROM names').all());`);
+  expect(printed).toEqual(['NOT_SUPPORTED', 'NOT_SUPPORTED', []]);
 });
 
 test("queries of the schema find only the application's tables", async () => {
