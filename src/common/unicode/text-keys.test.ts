@@ -10,14 +10,18 @@ import { CASEFOLD, SEARCH_KEY } from './text-keys.ts';
 /** A name, its two keys, and other ways in which people type it. */
 const NAMES: readonly (readonly [string, string, string, string, ...string[]])[] = [
   ['French', 'Émile Lecœur', 'émile lecœur', 'emile lecoeur'],
+  ['French', 'Jean\u2011Luc', 'jean\u2011luc', 'jean-luc', 'Jean–Luc'],
   ['German', 'Jörg Weiß', 'jörg weiss', 'jorg weiss', 'JÖRG WEIẞ'],
+  ['German', 'Mül\u00adler', 'mül\u00adler', 'muller'],
   ['Spanish', 'Íñigo Muñoz', 'íñigo muñoz', 'inigo munoz'],
+  ['Spanish', 'Mª José, Nº 5', 'mª josé, nº 5', 'ma jose, no 5'],
+  ['Catalan', 'Marcel·lí', 'marcel·lí', 'marcelli', 'Marceŀlí'],
   ['Portuguese', 'João Gonçalves', 'joão gonçalves', 'joao goncalves'],
   ['Danish', 'Søren Kjærgård', 'søren kjærgård', 'soren kjaergard'],
   ['Icelandic', 'Þórður', 'þórður', 'thordur'],
   ['Dutch', 'Ĳsselmeer', 'ĳsselmeer', 'ijsselmeer'],
   ['Polish', 'Łukasz Żółć', 'łukasz żółć', 'lukasz zolc'],
-  ['Czech', 'Antonín Dvořák', 'antonín dvořák', 'antonin dvorak'],
+  ['Czech', 'Antonín Dvořák', 'antonín dvořák', 'antonin dvorak', 'Antonín\u00a0Dvořák'],
   ['Croatian', 'Đurđa ǅaja', 'đurđa ǆaja', 'durda dzaja', 'Đurđa Džaja'],
   ['Hungarian', 'Erdős Szűcs', 'erdős szűcs', 'erdos szucs'],
   ['Romanian', 'Ștefan Țăranu', 'ștefan țăranu', 'stefan taranu', 'Ştefan Ţăranu'],
@@ -25,7 +29,8 @@ const NAMES: readonly (readonly [string, string, string, string, ...string[]])[]
   ['Maltese', 'Ħamrun', 'ħamrun', 'hamrun'],
   ['Vietnamese', 'Nguyễn Đức Thọ', 'nguyễn đức thọ', 'nguyen duc tho'],
   ['Yoruba', 'Ọ̀ṣun', 'ọ̀ṣun', 'osun'],
-  ['Irish', 'O’Brien', 'o’brien', "o'brien"],
+  ['Akan', 'Ɔsɛe', 'ɔsɛe', 'osee'],
+  ['Irish', 'O’Brien', 'o’brien', "o'brien", 'O´Brien'],
   ['Hawaiian', 'Kaʻahumanu', 'kaʻahumanu', "ka'ahumanu", 'Ka‘ahumanu'],
   ['Greek', 'Σίσυφος', 'σίσυφοσ', 'σισυφοσ', 'ΣΙΣΥΦΟΣ'],
   ['Russian', 'Фёдор Толстой', 'фёдор толстой', 'федор толстой', 'Фёдор Толсто́й'],
@@ -36,9 +41,13 @@ const NAMES: readonly (readonly [string, string, string, string, ...string[]])[]
   ['Arabic', 'أَحْمَد', 'أَحْمَد', 'احمد', 'أحمد', 'احمـــد'],
   ['Arabic', 'فاطمة', 'فاطمة', 'فاطمه'],
   ['Persian', 'کریمی', 'کریمی', 'كريمي'],
+  ['Persian', 'علی\u200cرضا', 'علی\u200cرضا', 'عليرضا', '\u202bعلیرضا\u202c'],
+  ['Persian', 'خانۀ', 'خانۀ', 'خانه', 'خانه\u0654'],
+  ['Hindi', 'ज\u093cाकिर', 'ज\u093cाकिर', 'जाकिर'],
   ['Hindi', 'कृष्णा', 'कृष्णा', 'कृष्णा'],
   ['Thai', 'สมศักดิ์', 'สมศักดิ์', 'สมศักดิ์'],
   ['Japanese', 'ながさわ', 'ながさわ', 'ながさわ'],
+  ['Japanese', '山田\u3000太郎', '山田\u3000太郎', '山田 太郎'],
   ['Korean', '김민준', '김민준', '김민준'],
 ];
 
@@ -82,7 +91,7 @@ test('the keys of all characters, and of many combinations, never change', () =>
   texts.push(`a${'\u0301\u0323'.repeat(100)}`);
   const keys = texts.flatMap((text) => [casefold(text), searchKey(text)]);
   expect(createHash('sha256').update(keys.join()).digest('hex')).toBe(
-    '950ca6ac60c469fbe56e5e506a67034d5d258c4034d415f047f5c6e7d7d61622',
+    '985e009b124b81d7b1c0ca70d26530309b7cb7d0ad33bf4bad4ddec915a2fd2b',
   );
 });
 
