@@ -182,7 +182,6 @@ test.each([
   ['all dates are from a slow clock, and the restore says so (WHEN)', 5_100_008],
   ['commit times begin under a slow clock, and the restore says so (WHEN)', 9_701_051],
   ['such a clock is corrected later, and the restore says so (WHEN)', 9_701_772],
-  ['another clock is then set back, and the restore has both notes (WHEN)', 9_702_294],
   ['a truncated database does not pass for an encrypted one (INTACT)', 9_701_443],
   ['a lone node keeps its line after a kill during an upload (LINE)', 9_702_009],
   ['a download that gets no answer is repeated soon (LAG)', 9_702_348],

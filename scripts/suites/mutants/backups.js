@@ -293,7 +293,7 @@ export const backups = [
     patches: [
       ['backups/restore/log-point.ts', 'at - stop.time > LONG', '!note && at - stop.time > LONG'],
     ],
-    directed: [SIMULATED, 'the restore has both notes'],
+    directed: ['backups/restore/commit-time-cut.test.ts', 'has both notes'],
   },
   {
     name: 'backups-wait-minutes-for-a-lost-download',

@@ -102,6 +102,15 @@ test.each(PER_FILE)('a time that a clock has shown twice means the first (%i)', 
   expect(await stopAt({ index: 5 })).toEqual([5]);
 });
 
+test('a restore after a pause and before a set-back clock has both notes (WHEN)', async () => {
+  const stopAt = archive([...inTime(100, 900), ...stuckAt(900, 50), ...inTime(950)], 1);
+  expect(await stopAt(500)).toEqual([
+    1,
+    expect.stringContaining('set back'),
+    expect.stringContaining('nothing was written'),
+  ]);
+});
+
 test.each(PER_FILE)(
   'a step that the leader has noticed leaves no earlier time in doubt (%i)',
   async (n) => {
