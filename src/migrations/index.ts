@@ -1,5 +1,6 @@
 export type { Finding, NamespaceStatus, ParticipantStatus, Wait } from '../client/index.ts';
 export {
+  ATTEMPTS_MAX,
   type ControlAction,
   isSilent,
   RESERVED_PREFIX,

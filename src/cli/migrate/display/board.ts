@@ -1,6 +1,8 @@
 import { printable } from '../../../common/base/index.ts';
 import {
+  ATTEMPTS_MAX,
   type CommandTarget,
+  migrateLine,
   type NamespaceStatus,
   pendingProgress,
   type SchemaOverview,
@@ -26,9 +28,11 @@ export function boardOf(
 ): Board {
   const explained = new Set(waits.map(({ migration }) => migration));
   const pending = statuses.flatMap((status) => status.pending);
-  const failures = pending
-    .filter(({ name, error }) => error !== '' && !explained.has(name))
-    .map(({ name, error }) => printable(`${name} failed and will be retried: ${error}`));
+  const failures = statuses.flatMap((status) =>
+    status.pending
+      .filter(({ name, error }) => error !== '' && !explained.has(name))
+      .flatMap((failed) => failureLines(failed, status.namespace, target).map(printable)),
+  );
   const refused = [...refusals]
     .filter(([name]) => !explained.has(name))
     // Prefix the migration's name, unless the leader's error message already begins with it.
@@ -39,6 +43,19 @@ export function boardOf(
   });
   const waiting = waits.flatMap((wait) => waitLines(wait, target));
   return { lines: [...statuses.map(headline), ...waiting, ...failures, ...refused], progress };
+}
+
+/** A migration can be stuck although no instance is registered that waits for it, as on a tenant. */
+function failureLines(
+  { name, attempts, error }: NamespaceStatus['pending'][number],
+  namespace: string,
+  target: CommandTarget,
+): string[] {
+  if (attempts < ATTEMPTS_MAX) return [`${name} failed and will be retried: ${error}`];
+  return [
+    `${name} failed and will not be retried automatically: ${error}`,
+    `  $ ${migrateLine(['repair', name], namespace, target)}`,
+  ];
 }
 
 function headline({ namespace, version, participants, pending }: NamespaceStatus): string {

@@ -137,6 +137,19 @@ test('the live display and the status show how to unblock each waiting migration
   expect(text).toContain('0004_fill: 12 rows backfilled');
 });
 
+test('a stuck migration of a tenant, for which no instance waits, shows the command that restarts it', () => {
+  const linesAfter = (attempts: number): readonly string[] => {
+    const pending = [{ ...STATUS.pending[0], attempts, error: 'why' }];
+    const statuses = [{ ...STATUS, participants: [], pending }];
+    return boardOf({ statuses, waits: [] }, TARGET).lines.slice(1);
+  };
+  expect(linesAfter(2)).toEqual(['0004_fill failed and will be retried: why']);
+  expect(linesAfter(3)).toEqual([
+    '0004_fill failed and will not be retried automatically: why',
+    '  $ quorate migrate repair 0004_fill -s a:1,b:2 -d app',
+  ]);
+});
+
 test('the status has a line for each copy: its version, when it was last heard, and what it waits for', () => {
   const copies = [
     { ...OLD, id: '17023195175901694946', address: '127.0.0.1:9002', silentMs: 150_000 },
