@@ -8,7 +8,9 @@ import {
   manifestText,
   UPLOAD_PLAN,
 } from '../storage/manifest.ts';
-import { removeOld, removeUnfinished } from './retention.ts';
+import { ANSWER_MS } from './line-watch.ts';
+import type { BackupContext } from './make-backup.ts';
+import { Retention, removeOld, removeUnfinished } from './retention.ts';
 
 /** Folders in memory, each file with its text. */
 class Destination {
@@ -38,6 +40,10 @@ class Destination {
     return [...this.content].map(([name, files]) => {
       return { name, files: new Map([...files].map(([file, text]) => [file, text.length])) };
     });
+  }
+
+  async folder(name: string) {
+    return (await this.folders()).find((each) => each.name === name);
   }
 
   async text(folder: string, file: string): Promise<string> {
@@ -150,4 +156,25 @@ test('LINE: only scheduled backups displace those of an abandoned line', async (
     [60, 10, 20],
     [20, 30],
   ]);
+});
+
+test('LINE: the backups of a retired copy do not displace those from before a later revert', async () => {
+  const destination = new Destination();
+  const ends = [
+    { line: 'one', end: 60 },
+    { line: 'oneline2', end: 56 },
+  ];
+  for (const index of [50, 60]) destination.add(index);
+  const copy = { cluster: 'oneline2', branch: { parents: [{ line: 'one', end: 50 }] } };
+  for (const index of [55, 56]) destination.add(index, copy);
+  const decision = new Map([['quorate-lines.json', JSON.stringify({ format: 1, ends })]]);
+  destination.content.set('kept-1-oneline1-of-2', decision);
+  const reverted = { cluster: 'oneline3', isExtra: true, branch: { parents: ends } };
+  const newest = backupName(destination.add(52, reverted));
+  let now = 0;
+  const platform = { clock: { now: () => now } };
+  const context = { storage: destination, schedule: { keep: 2 }, platform };
+  const retention = new Retention(context as unknown as BackupContext);
+  for (now of [0, ANSWER_MS]) await retention.apply(newest, new AbortController().signal);
+  expect(destination.indexes.filter(Number.isInteger)).toEqual([50, 60, 52]);
 });

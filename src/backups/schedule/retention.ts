@@ -10,7 +10,7 @@ import { removeDecisions } from '../storage/decisions.ts';
 import { isEncryptedBackup } from '../storage/encrypted-files.ts';
 import { listLines } from '../storage/line-listing.ts';
 import { judgeLines, linesIn } from '../storage/line-verdict.ts';
-import { linesBefore, linesOf } from '../storage/lines.ts';
+import { linesBefore } from '../storage/lines.ts';
 import { isLogFile, logOf } from '../storage/log-files.ts';
 import {
   backupName,
@@ -41,7 +41,7 @@ type RetainingStorage = Pick<BackupStorage, 'folders' | 'text' | 'remove'>;
 export interface Scope {
   /** See `JudgedLine.sharedUpTo`. */
   readonly sharedUpTo: number;
-  /** The lines that nobody uses any more, the oldest first. */
+  /** The lines that nobody uses any more, in the order in which they are removed. */
   readonly displaced: readonly string[];
   /** Only the backups after this index displace those lines. */
   readonly displacingAfter: number;
@@ -148,14 +148,15 @@ export class Retention {
     if (state !== 'current') return { ...ONLY_LINE, sharedUpTo };
     if (linesIn(verdict, 'retired', 'retired but in use').length === 0)
       await removeDecisions(this.#context.storage, folders, line, signal).catch(ignoreUnreadable);
-    const all = clustersIn(folders);
-    // An earlier line that the verdict lacks has only interrupted uploads.
-    const unused = [
-      ...linesIn(verdict, 'abandoned', 'retired'),
-      ...linesBefore(all, line).filter((each) => !verdict.has(each)),
+    const displaced = [
+      // An earlier line that the verdict lacks has only interrupted uploads.
+      ...linesBefore(clustersIn(folders), line).filter((each) => !verdict.has(each)),
+      // A line that was abandoned after the decision is this cluster's own past, whatever its number.
+      ...linesIn(verdict, 'retired'),
+      ...linesIn(verdict, 'abandoned'),
     ];
     const displacingAfter = listing.decision?.ends?.get(line) ?? 0;
-    return { sharedUpTo, displaced: linesOf(unused, line), displacingAfter };
+    return { sharedUpTo, displaced, displacingAfter };
   }
 }
 

@@ -64,6 +64,11 @@ const CASES: readonly (readonly [string, Case, string])[] = [
     'current 0, retired but in use 0',
   ],
   [
+    'the first is kept by mistake, while the second still grows',
+    { lines: PARTED, decision: keep(1, [25, 8]), own: 'a' },
+    'current 20, retired but in use 0',
+  ],
+  [
     'the kept cluster is reverted later',
     { lines: [...PARTED, line(3, 5, [25, 9])], decision: keep(1, [25, 9]) },
     'abandoned 25, retired 9, current 0',

@@ -59,11 +59,17 @@ export function judgeLines({ lines, decision }: LineListing, own?: string): Line
     const hasGrown = line.end > (decision?.ends?.get(line.name) ?? 0);
     return hasGrown || line.name === own ? 'retired but in use' : 'retired';
   };
+  // The operator may have kept the wrong line. A decision in cold storage shows no growth, and must not stop retention.
+  const isStillWritten = (line: ListedLine): boolean =>
+    stateOf(line) === 'retired but in use' && decision?.ends !== undefined;
   return new Map(
     lines.map((line, i) => {
       const state = stateOf(line);
-      const partings = lines.slice(i + 1).map((later) => endWhenBegun(line, later));
-      return [line.name, { state, sharedUpTo: state === 'current' ? 0 : Math.max(0, ...partings) }];
+      const sharers = lines
+        .slice(i + 1)
+        .filter((each) => state !== 'current' || isStillWritten(each));
+      const partings = sharers.map((later) => endWhenBegun(line, later));
+      return [line.name, { state, sharedUpTo: Math.max(0, ...partings) }];
     }),
   );
 }

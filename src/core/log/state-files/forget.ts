@@ -7,6 +7,7 @@ import { CLUSTER_FILE } from './cluster-file.ts';
 import { COMMIT_FILE } from './commit-file.ts';
 import { FLOOR_FILE } from './floor-file.ts';
 import { FORMAT_FILE } from './format-file.ts';
+import { LAST_RECOVERY_FILE } from './last-recovery-file.ts';
 import { MEMBERS_NAME } from './members-file.ts';
 import { MISMATCH_FILE } from './mismatch-file.ts';
 import { START_FILE } from './start-file.ts';
@@ -23,7 +24,8 @@ const CLUSTER_FILES = [
 /** Removes an earlier node's state files from a directory without a log, so that a new node does not inherit them. */
 export function forgetNode(disk: Disk): Promise<void> {
   const logFiles = [CHECKPOINT_NAME, PAGES_NAME, FLOOR_FILE.name, COMMIT_FILE.name];
-  return removeDurably(disk, [...logFiles, FORMAT_FILE.name, ...CLUSTER_FILES]);
+  const nodeFiles = [FORMAT_FILE.name, LAST_RECOVERY_FILE.name];
+  return removeDurably(disk, [...logFiles, ...nodeFiles, ...CLUSTER_FILES]);
 }
 
 /** Removes what the directory records about its cluster, when a node creates a new cluster from its data. */
