@@ -14,7 +14,7 @@ import {
 import { decisionsAbout } from '../storage/decisions.ts';
 import { describeBackups, describeLine } from '../storage/line-description.ts';
 import { linesWithBackups, listLines } from '../storage/line-listing.ts';
-import { judgeLines, type LineVerdict, linesIn } from '../storage/line-verdict.ts';
+import { isRetired, judgeLines, type LineVerdict, linesIn } from '../storage/line-verdict.ts';
 import { linesOf, selectorOf } from '../storage/lines.ts';
 import { hostReader } from '../storage/log-entries.ts';
 import { MANIFEST } from '../storage/manifest.ts';
@@ -164,11 +164,12 @@ async function describe(
   cluster: string,
   signal: AbortSignal | undefined,
 ): Promise<string> {
-  const hasLines =
-    linesOf(linesWithBackups(folders), cluster).length > 1 ||
-    decisionsAbout(folders, cluster).length > 0;
+  const decision = decisionsAbout(folders, cluster).at(-1);
+  const hasLines = linesOf(linesWithBackups(folders), cluster).length > 1 || decision !== undefined;
   const name = hasLines ? selectorOf(cluster) : cluster;
   const describer = hasLines ? describeLine : describeBackups;
   const description = await describer(hostReader(storage), folders, cluster, signal);
-  return `  --cluster ${name}${cluster === ownCluster ? ' (this cluster)' : ''}: ${description}`;
+  const own = cluster === ownCluster ? ' (this cluster)' : '';
+  const retired = isRetired(cluster, decision) ? ' (retired)' : '';
+  return `  --cluster ${name}${own}${retired}: ${description}`;
 }

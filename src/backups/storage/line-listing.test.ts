@@ -114,3 +114,12 @@ test('backups are listed by line and index, whatever their dates (NEWEST)', asyn
     '1-other',
   ]);
 });
+
+test('a restore that asks for one of two clusters shows which line is retired (LINE)', async () => {
+  const { archive } = twoLines('a');
+  archive.addBackup(5, { cluster: 'two' });
+  await keepLine(archive.storage, 'oneline2');
+  await expect(archive.restorePoint()).rejects.toThrow(
+    /--cluster oneline1 \(retired\):.*--cluster oneline2:.*--cluster two:/s,
+  );
+});

@@ -79,7 +79,7 @@ export function linesIn(verdict: LineVerdict, ...states: readonly LineState[]): 
   return [...verdict].filter(([, { state }]) => states.includes(state)).map(([name]) => name);
 }
 
-function isRetired(line: string, decision: Decision | undefined): boolean {
+export function isRetired(line: string, decision: Decision | undefined): boolean {
   if (decision === undefined) return false;
   return line !== decision.kept && parseLine(line).number <= decision.lastLine;
 }
