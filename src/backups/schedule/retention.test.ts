@@ -178,3 +178,34 @@ test('LINE: the backups of a retired copy do not displace those from before a la
   for (now of [0, ANSWER_MS]) await retention.apply(newest, new AbortController().signal);
   expect(destination.indexes.filter(Number.isInteger)).toEqual([50, 60, 52]);
 });
+
+test('LINE: the backups of a retired copy do not displace those from before the lines parted', async () => {
+  const destination = new Destination();
+  for (const index of [2, 4, 6, 30, 32, 34]) destination.add(index);
+  const ends = [
+    { line: 'one', end: 34 },
+    { line: 'oneline2', end: 20 },
+  ];
+  const decision = new Map([['quorate-lines.json', JSON.stringify({ format: 1, ends })]]);
+  destination.content.set('kept-1-oneline2-of-2', decision);
+  const kept = { cluster: 'oneline2', branch: { parents: [{ line: 'one', end: 10 }] } };
+  let now = 0;
+  const platform = { clock: { now: () => now } };
+  const context = { storage: destination, schedule: { keep: 3 }, platform, log: () => undefined };
+  const retention = new Retention(context as unknown as BackupContext);
+  const left: number[][] = [];
+  for (const index of [20, 40, 41, 42]) {
+    const newest = backupName(destination.add(index, { ...kept, isExtra: index === 20 }));
+    for (const _ of [1, 2]) {
+      now += ANSWER_MS;
+      await retention.apply(newest, new AbortController().signal);
+    }
+    left.push(destination.indexes.filter(Number.isInteger));
+  }
+  expect(left).toEqual([
+    [2, 4, 6, 30, 32, 34, 20],
+    [4, 6, 32, 34, 20, 40],
+    [6, 34, 20, 40, 41],
+    [40, 41, 42],
+  ]);
+});

@@ -9,7 +9,7 @@ import {
 import { removeDecisions } from '../storage/decisions.ts';
 import { isEncryptedBackup } from '../storage/encrypted-files.ts';
 import { listLines } from '../storage/line-listing.ts';
-import { judgeLines, linesIn } from '../storage/line-verdict.ts';
+import { judgeLines, linesIn, pastOfKeptLine } from '../storage/line-verdict.ts';
 import { linesBefore } from '../storage/lines.ts';
 import { isLogFile, logOf } from '../storage/log-files.ts';
 import {
@@ -45,6 +45,8 @@ export interface Scope {
   readonly displaced: readonly string[];
   /** Only the backups after this index displace those lines. */
   readonly displacingAfter: number;
+  /** By retired line: the index up to which its backups are the past of this line's own cluster. */
+  readonly ownPast?: Readonly<Record<string, number>>;
 }
 
 const ONLY_LINE: Scope = { sharedUpTo: 0, displaced: [], displacingAfter: 0 };
@@ -156,7 +158,7 @@ export class Retention {
       ...linesIn(verdict, 'abandoned'),
     ];
     const displacingAfter = listing.decision?.ends?.get(line) ?? 0;
-    return { sharedUpTo, displaced, displacingAfter };
+    return { sharedUpTo, displaced, displacingAfter, ownPast: pastOfKeptLine(listing) };
   }
 }
 
@@ -179,7 +181,8 @@ export async function removeOld(
   const replacement = own.find((folder) => folder.name === name);
   if (replacement === undefined || !isIntact({ ...replacement, manifest: newest }))
     throw new QuorateError('BACKUP_DAMAGED', `the newest backup, ${name}, is not complete`);
-  const { sharedUpTo, displaced, displacingAfter } = (await scopeOf?.(folders)) ?? ONLY_LINE;
+  const scope = (await scopeOf?.(folders)) ?? ONLY_LINE;
+  const { sharedUpTo, displaced, displacingAfter, ownPast = {} } = scope;
   const older: OwnFolder[] = [];
   for (const folder of own.slice(0, own.indexOf(replacement)).reverse())
     older.push(await describeOld(storage, folder, signal));
@@ -196,7 +199,10 @@ export async function removeOld(
     ...older.filter(isIntact).flatMap(({ manifest }) => manifest ?? []),
   ].filter(({ index, isExtra }) => index > displacingAfter && isExtra !== true).length;
   const abandoned = displaced.flatMap((line) => foldersOfCluster(folders, line));
-  await removeAbandoned(storage, abandoned, newest, keep - scheduled, signal);
+  // The backups that another cluster has added to a retired line must not displace this cluster's own from before.
+  const past = abandoned.filter(({ cluster, index }) => index <= (ownPast[cluster] ?? -1));
+  for (const group of [past, abandoned.filter((folder) => !past.includes(folder))])
+    await removeAbandoned(storage, group, newest, keep - scheduled, signal);
   return { kept, isDone: removable.length === unwanted.length };
 }
 

@@ -79,6 +79,13 @@ export function linesIn(verdict: LineVerdict, ...states: readonly LineState[]): 
   return [...verdict].filter(([, { state }]) => states.includes(state)).map(([name]) => name);
 }
 
+/** Returns for each line before the one that the operator has kept up to which index it is that line's past. */
+export function pastOfKeptLine({ lines, decision }: LineListing): Record<string, number> {
+  const at = lines.findIndex(({ name }) => name === decision?.kept);
+  const earlier = lines.slice(0, Math.max(0, at));
+  return Object.fromEntries(earlier.map((line) => [line.name, endWhenBegun(line, lines[at])]));
+}
+
 export function isRetired(line: string, decision: Decision | undefined): boolean {
   if (decision === undefined) return false;
   return line !== decision.kept && parseLine(line).number <= decision.lastLine;
