@@ -7,7 +7,7 @@ import { backupName, MANIFEST, UPLOAD_PLAN } from './manifest.ts';
 import { openBucket } from './open-bucket.ts';
 import { openStorage } from './open-storage.ts';
 
-test('listing a large folder after a file name returns only the first page', async () => {
+test('listing a large folder after a file name returns only the first few files', async () => {
   const server = await S3Server.start();
   try {
     const storage = openBucket({ to: 's3://bucket/here', s3: server.options }, tmpdir());
@@ -17,9 +17,10 @@ test('listing a large folder after a file name returns only the first page', asy
       return [...((await storage.folder('one', undefined, after))?.files.keys() ?? [])];
     };
     expect(await filesOf()).toEqual(['a', 'b', 'c', 'd', 'e']);
-    // The server gives two at a time.
-    expect(await filesOf('b')).toEqual(['c', 'd']);
+    expect(await filesOf('b')).toEqual(['c', 'd', 'e']);
     expect(await filesOf('e')).toEqual([]);
+    for (let n = 10; n < 40; n++) await storage.write('one', `f${n}`, new Uint8Array(1));
+    expect(await filesOf('e')).toHaveLength(20);
   } finally {
     await server.close();
   }

@@ -29,6 +29,7 @@ async function report(measured: object, reported: object = {}): Promise<ClusterR
     clock: new TestClock(),
     nodeAddress: () => OWN,
     tlsFlags: tlsPlaceholders({}),
+    inOwnTerms: (message) => message,
     startingWork: async () => undefined,
   };
   const context: object = {

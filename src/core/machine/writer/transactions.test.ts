@@ -634,9 +634,10 @@ describe('limits', () => {
         expect(world.code(refused)).toBe('WRITE_QUEUE_FULL');
       }
     };
-    refuse(0, 200);
+    // These fill the statement cache.
+    refuse(0, 1000);
     const bytes = world.machine.statistics().wasmBytes;
-    refuse(200, 4000);
+    refuse(1000, 4000);
     expect(world.machine.statistics().wasmBytes).toBe(bytes);
     world.run('commit', [], A);
     expect(world.code(waiting)).toBe('done');
