@@ -6,7 +6,7 @@ import { CALM_NETWORK, SimulatedNetwork } from '../../proof/sim/twins/network.ts
 import { ProcessClock, Scheduler } from '../../proof/sim/twins/scheduler.ts';
 import { HostedNode } from '../../src/app/in-process/hosted-node.ts';
 import { NodePages } from '../../src/app/in-process/pages.ts';
-import { SharedFreshness } from '../../src/app/in-process/shared-freshness.ts';
+import { keepCurrent, SharedFreshness } from '../../src/app/in-process/shared-freshness.ts';
 import { type Client, createClient } from '../../src/client/index.ts';
 import {
   type Connection,
@@ -320,10 +320,12 @@ export class Stack {
     });
     await network.listen(address, (connection) => server.accept(connection));
     const own = this.#network.at(`application-${id}`);
+    const freshness = new SharedFreshness();
+    keepCurrent(freshness, node);
     const application = {
       ...published,
       faults: this.#faultsOn('application'),
-      freshness: new SharedFreshness(),
+      freshness,
       forcedPaths,
       statementMs: 0,
       ask: (...[question, done]: Parameters<Node['confirm']>) => {
