@@ -81,7 +81,8 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
 
   test.for(['shared', 'isolated'])('TypeORM loses no rows with %s connections', async (kind) => {
     const command = [process.execPath, join(root, 'typeorm.mjs'), node.address, build, kind];
-    expect(await runCommand(command)).toEqual(succeeded);
+    const output = kind === 'shared' ? expect.stringContaining('isolateTransactions') : '';
+    expect(await runCommand(command)).toEqual({ code: 0, output });
   });
 
   test.concurrent.for(['prisma', 'sequelize', 'mikroorm'])(
