@@ -100,7 +100,8 @@ export async function readIndexOfLeader(
   run: RunRequest,
   call: Call,
 ): Promise<LogIndex> {
-  const statements = [withoutParameters('select 1')];
+  // The reserved name keeps the statement out of the application's statistics.
+  const statements = [withoutParameters('select 1 as __quorate_read_index')];
   const read: RunRequest = { ...linearizableRequest(run, statements), readFrom: 'leader' };
   const own = call.detached(0);
   try {
