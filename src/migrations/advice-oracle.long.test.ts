@@ -202,6 +202,7 @@ const REMEDIES: Readonly<Record<string, Remedy>> = {
   'accept the pause': { advice: /no action is needed/ },
   'accept the loss': { advice: /make sure that the (?:column's|overwritten) values/ },
   'NULL by default': { advice: /let the new column be NULL by default/ },
+  'keep a rule': { advice: /add it to the new definition/ },
 };
 
 function findingsAbout(first: SqlStep, steps: readonly Step[]): LintFinding[] {
