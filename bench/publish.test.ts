@@ -62,36 +62,31 @@ test('transactions are shown in the default mode, pipelined and concurrent', () 
   );
 });
 
+const standardRows = (...ids: string[]) => STANDARD_ROWS.filter(({ id }) => ids.includes(id));
+
 test('the headline ends with the row in which Quorate is furthest behind, in both modes', () => {
   const rates = [
-    [200, 0, 1_000, 700, 1_200],
     [100, 0, 1_000, 1_500, 900],
     [150, 0, 1_000, 1_400],
+    [200, 0, 1_000, 700, 1_200],
   ];
-  expect(
-    headline(runOf(rates, [], CONCURRENT_ROWS))
-      .trim()
-      .split('\n')
-      .slice(2),
-  ).toEqual([
-    '| 16 transactions at once | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
-    '| 64 transactions on three instances (worst row) | 1,000 | 100 (0.10×) | 900 (0.90×) |',
+  const rows = standardRows('northwind-1', 'northwind-1-lease', 'tpcc-12');
+  const table = headline(runOf(rates, [], rows));
+  expect(table.trim().split('\n').slice(2)).toEqual([
+    '| transactions of the TPC-C mix, 12 clients | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
+    '| Northwind, one client (worst row) | 1,000 | 100 (0.10×) | 900 (0.90×) |',
   ]);
 });
 
 test('the headline does not repeat a typical row that is also the worst', () => {
-  const table = headline(runOf([[200, 0, 1_000, 700, 1_200]], [], CONCURRENT_ROWS));
+  const table = headline(runOf([[200, 0, 1_000, 700, 1_200]], [], standardRows('tpcc-12')));
   expect(table.trim().split('\n').slice(2)).toEqual([
-    '| 16 transactions at once (worst row) | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
+    '| transactions of the TPC-C mix, 12 clients (worst row) | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
   ]);
 });
 
 const BESIDE_A_RELEASE: Collected = {
-  ...runOf(
-    [[100, 0, 400, 0, 600, 900, 80, 800]],
-    [],
-    STANDARD_ROWS.filter(({ id }) => id === 'tpcc-12'),
-  ),
+  ...runOf([[100, 0, 400, 0, 600, 900, 80, 800]], [], standardRows('tpcc-12')),
   builds: [{ name: 'old', version: '0.5.0', module: '', directory: '' }],
 };
 

@@ -65,7 +65,6 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Pu
       ids: HOSTS_ROWS.map(({ id }) => id),
       output: 'bench/results/hosts',
       documents: {
-        'README.md': { headline },
         'docs/reference/performance.md': {
           'hosts-rates': (run) => `${callsTable(run, HOSTS_CALL_ROWS)}\n\n${concurrentTable(run)}`,
           hosts: (run) => setup(run, 'hosts'),
@@ -94,10 +93,7 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Pu
     {
       ids: SILENT_PROBES.map(({ id }) => id),
       output: 'bench/results/silent',
-      documents: {
-        'README.md': { silent: silentLeader },
-        'docs/reference/performance.md': { silent: silentTable },
-      },
+      documents: { 'docs/reference/performance.md': { silent: silentTable } },
     },
   ],
 ]);
@@ -221,34 +217,27 @@ export function standardTable(run: Collected): string {
   );
 }
 
-/** The README's rows: the id, the contestant in the default mode, and a title. */
-const HEADLINE: readonly (readonly [string, string, string])[] = [
-  ['northwind-24', QUORATE, 'Northwind requests through Drizzle, 24 clients'],
-  ['northwind-24-lease', QUORATE, 'the same with `lease`'],
-  ['northwind-remote', QUORATE, 'Northwind through `connect()`'],
-  ['tpcc-12', QUORATE, 'transactions of the TPC-C mix, 12 clients'],
-  ['tpcc-remote', QUORATE, 'the same through `connect()`'],
-  ['hosts-select', onFollower(QUORATE), 'SELECT by key, one after another'],
-  ['hosts-select-lease', onFollower(QUORATE), 'the same with `lease`'],
-  ['hosts-mixed', onFollower(QUORATE), 'transactions of five statements, one after another'],
-  ['hosts-insert-64', QUORATE, '64 single INSERTs at once'],
-  ['hosts-transfer-16', QUORATE, '16 transactions at once'],
-  ['hosts-transfer-remote', QUORATE, 'the same through `connect()`'],
+/** The README's rows: the id and a title. */
+const HEADLINE: readonly (readonly [string, string])[] = [
+  ['northwind-24', 'Northwind requests through Drizzle, 24 clients'],
+  ['northwind-24-lease', 'the same with `lease`'],
+  ['northwind-remote', 'Northwind through `connect()`'],
+  ['tpcc-12', 'transactions of the TPC-C mix, 12 clients'],
+  ['tpcc-remote', 'the same through `connect()`'],
 ];
 
 /** Returns the rates of a run's typical rows, and of its row in which Quorate is furthest behind PostgreSQL. */
 export function headline({ outcomes }: Collected): string {
   const ratio = (outcome: Outcome): number => rateIn(outcome, QUORATE) / rateIn(outcome, POSTGRES);
   const worst = outcomes.reduce((a, b) => (ratio(b) < ratio(a) ? b : a));
-  const line = (outcome: Outcome, name: string, title: string): string[] => [
+  const line = (outcome: Outcome, title: string): string[] => [
     outcome === worst ? `${title} (worst row)` : title,
-    ...[POSTGRES, name, CONCURRENT].map((each) => compared(outcome, each, rounded)),
+    ...[POSTGRES, QUORATE, CONCURRENT].map((name) => compared(outcome, name, rounded)),
   ];
-  const lines = HEADLINE.flatMap(([id, name, title]) =>
-    outcomes.filter(({ row }) => row.id === id).map((outcome) => line(outcome, name, title)),
+  const lines = HEADLINE.flatMap(([id, title]) =>
+    outcomes.filter(({ row }) => row.id === id).map((outcome) => line(outcome, title)),
   );
-  if (!HEADLINE.some(([id]) => id === worst.row.id))
-    lines.push(line(worst, QUORATE, worst.row.title));
+  if (!HEADLINE.some(([id]) => id === worst.row.id)) lines.push(line(worst, worst.row.title));
   return markdown(
     ['per second', POSTGRES, 'Quorate, default mode', 'Quorate, `concurrent`'],
     lines,
@@ -260,15 +249,8 @@ function seconds(ms: number): string {
 }
 
 function failover(run: Collected): string {
-  return `After the leader is killed, writes resume in ${seconds(probeIn(run, 'failover', QUORATE))}.`;
-}
-
-/** Gives the median of the kind of client that waits longer. */
-function silentLeader(run: Collected): string {
-  const pauses = WRITERS.map((writer) =>
-    probeIn(run, 'silent-leader', writerName(QUORATE, writer)),
-  );
-  return `If its host dies silently, with its connections open, they resume in ${seconds(Math.max(...pauses))}.`;
+  const pause = seconds(probeIn(run, 'failover', QUORATE));
+  return `After the leader is killed, writes resume in ${pause}, or [later if its host dies silently](docs/reference/performance.md#silent-failures).`;
 }
 
 function silentTable(run: Collected): string {
