@@ -5,8 +5,7 @@ import process from 'node:process';
 import { blocks, samples } from './documented-samples.js';
 import { Background, install, run as runProgram } from './run-program.js';
 
-/** Addresses in docs/start/first-hour.md. */
-const ADDRESSES = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];
+const TUTORIAL = 'docs/start/first-hour.md';
 /**
  * `prisma generate` checks that this file exists, without running it, and would otherwise fetch it from a server of
  * Prisma.
@@ -55,35 +54,49 @@ export function runSamples(project, compiler, options) {
   console.log(`they ran with ${packages.join(' ')}`);
 }
 
-/** Follows docs/start/first-hour.md: three instances of a service, whose leader is killed while guests book, and comes back. */
+/** Returns the variables of each instance that the tutorial starts: those of its own line, and the exported ones. */
+function variablesOfInstances() {
+  const [commands] = blocks(`${TUTORIAL}#3-start-three-instances`, 'sh');
+  const [exported, ...own] = commands
+    .trim()
+    .split('\n')
+    .map((line) => Object.fromEntries(line.match(/\w+=\S+/g).map((pair) => pair.split('='))));
+  return own.map((variables) => ({ ...exported, ...variables }));
+}
+
+/** Follows the tutorial: three instances of a service, whose leader is killed while guests book, and comes back. */
 export async function runFirstHour(project) {
   const directory = join(project, 'first-hour');
   mkdirSync(directory);
-  for (const code of blocks('docs/start/first-hour.md', 'js')) {
+  const [migration] = blocks(`${TUTORIAL}#2-write-the-service`, 'sh');
+  const words = migration.match(/'[^']*'|\S+/g).map((word) => word.replaceAll("'", ''));
+  run(bin(project, 'quorate'), words.slice(words.indexOf('quorate') + 1), directory);
+  for (const code of blocks(TUTORIAL, 'js')) {
     const [, file] = /^\/\/ (\S+\.mjs):/.exec(code) ?? [];
     if (file !== undefined) writeFileSync(join(directory, file), code);
   }
   const programs = [];
-  const start = (...args) => {
-    const program = new Background(process.execPath, args, directory);
+  const start = (file, variables) => {
+    const program = new Background(process.execPath, [file], directory, variables);
     programs.push(program);
     return program;
   };
   try {
-    const instances = [1, 2, 3].map((number) => start('booking.mjs', `${number}`));
-    for (const instance of instances) await instance.says('serves');
+    const all = variablesOfInstances();
+    const instances = all.map((variables) => start('booking.mjs', variables));
+    for (const instance of instances) await instance.says('serving http');
     const guests = start('guests.mjs');
     await guests.says('100 seats');
     const { members } = JSON.parse(run(bin(project, 'quorate'), ['status', '--json'], directory));
     const { address } = members.find((member) => member.leader);
-    const leader = ADDRESSES.indexOf(address);
+    const leader = all.findIndex(({ QUORATE_ADDRESS }) => QUORATE_ADDRESS === address);
     instances[leader].kill();
     await guests.ends();
-    const back = start('booking.mjs', `${leader + 1}`);
-    await back.says('serves');
-    const answer = await (await fetch(`http://127.0.0.1:${8001 + leader}`)).text();
+    const back = start('booking.mjs', all[leader]);
+    await back.says('serving http');
+    const answer = await (await fetch(`http://127.0.0.1:${all[leader].PORT}`)).text();
     if (answer !== '500 seats are booked\n') throw new Error(`the restarted instance: ${answer}`);
-    console.log('docs/start/first-hour.md: its leader was killed, and 500 seats are booked');
+    console.log(`${TUTORIAL}: its leader was killed, and 500 seats are booked`);
   } finally {
     for (const program of programs) program.kill();
   }

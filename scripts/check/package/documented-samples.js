@@ -153,9 +153,8 @@ const SURROUNDINGS = {
     after: "if (report === undefined) throw new Error('no local reads');",
   },
   'consistency-when-to-choose-lease-reads': {
-    before: `import { startNode } from 'quorate';
-      const node = await startNode({ temporary: true });`,
-    after: "await db.query('SELECT 1');",
+    before: "import { openDatabase } from 'quorate';",
+    after: "await db.query('SELECT 1'); await db.close();",
   },
   'concepts-without-a-node': {
     before: `import { startNode } from 'quorate';
@@ -291,8 +290,12 @@ const SURROUNDINGS = {
       await db.query('SELECT id FROM user');`,
   },
   'write-and-deploy': {
-    files: { 'migrations/0001_user.sql': 'create table user (id integer primary key);' },
-    after: "await db.query('SELECT id FROM user'); await node.close();",
+    files: MIGRATION,
+    after: "await db.query('SELECT id FROM note'); await db.close();",
+  },
+  'write-and-deploy-with-startnode-or-connect': {
+    files: MIGRATION,
+    after: "await db.query('SELECT id FROM note'); await node.close();",
   },
   'development-seed-data-and-test-databases': {
     before: `${MIGRATIONS}import { startNode } from 'quorate';
@@ -435,11 +438,16 @@ const SURROUNDINGS = {
   },
   'queries-json': { before: START, after: "if (sizes[1] !== 40) throw new Error('other sizes');" },
   'queries-rows': {
-    before: `import { startNode } from 'quorate';
-      const node = await startNode({ temporary: true });
-      await node.database('shop').execute('CREATE TABLE item (id INTEGER PRIMARY KEY, name TEXT)');`,
+    before: ITEMS,
+    after: "if (Object.keys(items[0]).join() !== 'id,name') throw new Error('no plain row');",
   },
   'testing-applications': {
+    files: MIGRATION,
+    before: "process.env.NODE_ENV = 'test';",
+    after:
+      "for (const name of ['one', 'two']) test(name, () => db.execute(\"INSERT INTO note VALUES (1, 'hello')\"));",
+  },
+  'testing-applications-start-a-temporary-node': {
     after:
       "for (const name of ['one', 'two']) test(name, () => db.execute('CREATE TABLE item (id)'));",
   },

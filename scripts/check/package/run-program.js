@@ -34,10 +34,10 @@ export class Background {
   output = '';
   #ended;
 
-  constructor(program, args, cwd) {
+  constructor(program, args, cwd, more = {}) {
     this.#child = spawn(program, args, {
       cwd,
-      env: environment,
+      env: { ...environment, ...more },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     for (const stream of [this.#child.stdout, this.#child.stderr]) {

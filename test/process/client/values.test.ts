@@ -120,10 +120,10 @@ describe.each(['America/New_York', 'Asia/Kolkata'])("the manual's dates in %s", 
     const [, section] = page('build/queries.md').split(`# ${heading}\n`);
     const sample = /^```js\n(.*?)^```/ms.exec(section)?.[1] ?? '';
     const code = sample.replace(
-      'await node.close',
+      'await db.close',
       `console.log(JSON.stringify(${expression}));\n$&`,
     );
-    const lines = await outputOf(['--input-type=module', '-e', code], { TZ });
+    const lines = await outputOf(['--input-type=module', '-e', code], { TZ, NODE_ENV: 'test' });
     return JSON.parse(lines.at(-1) ?? '');
   }
 
