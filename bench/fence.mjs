@@ -3,12 +3,12 @@
 // without declarations, shows the noise. The databases take turns, and the result is the median of all rounds. The node
 // runs on one thread, so its processor time includes the whole path.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { arch, cpus, loadavg, release, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { defineMigrations, sqlMigration, startNode } from 'quorate';
+import { freeAddress } from '../test/support/launch/free-port.js';
 
 const { values } = parseArgs({
   options: {
@@ -42,7 +42,7 @@ const TRANSACTIONS = [
 ];
 
 const dir = mkdtempSync(join(values.dir, 'quorate-bench-fence-'));
-const node = await startNode({ dir, address: `127.0.0.1:${await freePort()}`, threads: false });
+const node = await startNode({ dir, address: await freeAddress(), threads: false });
 try {
   await node.ready();
   const migrations = defineMigrations({
@@ -137,12 +137,4 @@ function report(found) {
 /** Returns the middle one of an odd number of values. */
 function median(numbers) {
   return numbers.toSorted((a, b) => a - b)[numbers.length >> 1] ?? Number.NaN;
-}
-
-async function freePort() {
-  const server = createServer();
-  await new Promise((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address();
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }

@@ -2,17 +2,15 @@
 // `--memory 64MiB`. Needs Linux and openssl.
 //
 //   npm run build && node bench/idle.mjs [SECONDS]
-import { execFileSync, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { connect } from '../dist/app/quorate.js';
+import { Program, showErrors, startNodeProcess } from '../test/support/launch/program.js';
 
 const seconds = Number(process.argv[2] ?? 60);
-const COMMAND = fileURLToPath(new URL('../bin/quorate.js', import.meta.url));
 const ADDRESSES = [9881, 9882, 9883].map((port) => `127.0.0.1:${port}`);
 /** Time for the first backup, and for the threads that start on demand to end again. */
 const SETTLE_MS = 90_000;
@@ -34,8 +32,7 @@ function startNode(address, i) {
     `--cert cert --key key --memory 64MiB --http 127.0.0.1:${9891 + i}`,
     '--backup-every 24h --backup-to backups --log-level warn',
   ].flatMap((line) => line.split(' '));
-  const stdio = ['ignore', 'ignore', 'inherit'];
-  return spawn(process.execPath, [COMMAND, 'start', ...options], { cwd: root, stdio });
+  return startNodeProcess(options, { cwd: root, onOutput: showErrors });
 }
 
 function counter(path, name) {
@@ -69,9 +66,8 @@ function figuresSince(before, node) {
 }
 
 const tls = createCertificate();
-const nodes = ADDRESSES.map(startNode);
-const exits = nodes.map((node) => once(node, 'exit'));
 try {
+  const nodes = await Promise.all(ADDRESSES.map(startNode));
   const database = connect({ servers: ADDRESSES, database: 'app', tls });
   await database.execute('create table reading as select 1 as value');
   await sleep(SETTLE_MS);
@@ -86,7 +82,6 @@ try {
     })),
   );
 } finally {
-  for (const node of nodes) node.kill('SIGKILL');
-  await Promise.all(exits);
+  await Program.killAll();
   rmSync(root, { recursive: true });
 }

@@ -6,7 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { connect } from 'quorate';
-import { freeAddress, startNode } from './servers/command-node.mjs';
+import { freeAddress } from '../test/support/launch/free-port.js';
+import { startNode } from './servers/command-node.mjs';
 
 const { values } = parseArgs({
   options: {

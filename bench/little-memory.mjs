@@ -9,7 +9,9 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs, promisify } from 'node:util';
 import { connect } from 'quorate';
-import { describeHost, freeAddress, PROGRAM, startNode } from './servers/command-node.mjs';
+import { freeAddress } from '../test/support/launch/free-port.js';
+import { PROGRAM } from '../test/support/launch/program.js';
+import { describeHost, startNode } from './servers/command-node.mjs';
 
 const { values } = parseArgs({
   options: {

@@ -5,7 +5,8 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
 import { connect, forEachDatabase } from 'quorate';
-import { describeHost, freeAddress, startNode } from './servers/command-node.mjs';
+import { freeAddress } from '../test/support/launch/free-port.js';
+import { describeHost, startNode } from './servers/command-node.mjs';
 
 const { values } = parseArgs({
   options: {

@@ -8,7 +8,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { connect, defineMigrations, sqlMigration } from 'quorate';
 import { appendedBytes, logExtent } from '../build/bench/load/log-bytes.js';
-import { describeHost, freeAddress, startNode } from './servers/command-node.mjs';
+import { freeAddress } from '../test/support/launch/free-port.js';
+import { describeHost, startNode } from './servers/command-node.mjs';
 
 const { values } = parseArgs({
   options: {

@@ -1,14 +1,11 @@
-// Compares calls with a token to calls with a certificate, against one node in a process of its own. A second client with
-// the certificate shows the noise. The clients take turns, and each figure is the median of all rounds.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { connect } from 'quorate';
+import { freeAddress } from '../test/support/launch/free-port.js';
+import { startNodeProcess } from '../test/support/launch/program.js';
 
 const ROUNDS = 61;
 const WARM_UP_ROUNDS = 10;
@@ -25,12 +22,9 @@ const WORKS = {
 const pathOf = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
 const [cert, key] = ['crt', 'key'].map((end) => pathOf(`testdata/tls/shared.${end}`));
 const dir = mkdtempSync(join(tmpdir(), 'quorate-bench-tokens-'));
-const address = `127.0.0.1:${await freePort()}`;
+const address = await freeAddress();
 const flags = ['--dir', dir, '--address', address, '--cert', cert, '--key', key, '--accept-tokens'];
-const node = spawn(process.execPath, [pathOf('bin/quorate.js'), 'start', ...flags], {
-  stdio: 'ignore',
-});
-const ended = once(node, 'exit');
+const node = await startNodeProcess(flags);
 const clients = [];
 try {
   const place = { servers: [address], database: 'app' };
@@ -46,8 +40,7 @@ try {
   console.table(table);
 } finally {
   await Promise.all(clients.map((db) => db.close()));
-  node.kill();
-  await ended;
+  await node.stop();
   rmSync(dir, { recursive: true, force: true });
 }
 
@@ -74,12 +67,4 @@ async function compare(work) {
 
 function median(values) {
   return values.toSorted((one, other) => one - other)[values.length >> 1];
-}
-
-async function freePort() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  await once(server.close(), 'close');
-  return port;
 }

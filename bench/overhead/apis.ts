@@ -2,8 +2,8 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import process from 'node:process';
 import type { Database, QuorateNode } from 'quorate';
+import { freeAddress } from '../../test/support/launch/free-port.js';
 import { type Build, entryOf } from '../servers/build.ts';
-import { freeAddresses } from '../servers/ports.ts';
 import type { Api, Execute, Handle, Values } from './scenario.ts';
 
 /** The default in a container with 2 GB. */
@@ -23,7 +23,7 @@ interface SyncDriver {
 
 export async function embeddedNode(build: Build, dir: string): Promise<QuorateNode> {
   const { startNode }: typeof import('quorate') = await import(build.module);
-  const [address] = await freeAddresses(1);
+  const address = await freeAddress();
   const limits = { transactionTotalMs: PATIENCE_MS, writeQueueMs: PATIENCE_MS };
   const node = await startNode({
     dir,
@@ -85,7 +85,7 @@ export async function openerFor(
     }
     case 'better-sqlite3': {
       process.env.QUORATE_DIR = join(directory, 'node');
-      [process.env.QUORATE_ADDRESS] = await freeAddresses(1);
+      process.env.QUORATE_ADDRESS = await freeAddress();
       const { default: Driver } = await import(entryOf(build, api));
       return (name) => syncHandle(new Driver(fileOf(name), { timeout: PATIENCE_MS }));
     }

@@ -1,41 +1,24 @@
-// Nodes that `quorate start` runs, for the measurements that are programs of their own.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { arch, cpus, loadavg, release } from 'node:os';
 import process from 'node:process';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
+import { Program, startNodeProcess } from '../../test/support/launch/program.js';
 
-export const PROGRAM = fileURLToPath(new URL('../../bin/quorate.js', import.meta.url));
+/** The work of a measurement takes as long as it takes. */
+const NO_LIMIT = Number.POSITIVE_INFINITY;
 
-const running = new Set();
-process.on('exit', () => {
-  for (const child of running) child.kill('SIGKILL');
-});
+process.on('exit', () => void Program.killAll());
 
 /** Starts a node with these options of `quorate start`, and waits until it serves. If it ends, so does this program. */
 export async function startNode(...options) {
-  const child = spawn(process.execPath, [PROGRAM, 'start', ...options]);
-  running.add(child);
-  let log = '';
-  const closed = once(child, 'close').then(() => {
-    running.delete(child);
-    if (!child.killed) throw new Error(`a node has ended:\n${log}`);
+  const child = await startNodeProcess(options, { limitMs: NO_LIMIT });
+  let isKilled = false;
+  child.finished.then(() => {
+    if (!isKilled) throw new Error(`a node has ended:\n${child.output}`);
   });
-  for (const stream of [child.stdout, child.stderr]) {
-    stream.on('data', (chunk) => {
-      log += chunk;
-    });
-  }
-  const node = {
-    pid: child.pid,
-    log: () => log,
+  return {
+    log: () => child.output,
     /** Waits until the node has printed this text. */
-    async says(wanted) {
-      while (!log.includes(wanted)) await sleep(20);
-    },
+    says: (wanted) => child.says(wanted, NO_LIMIT),
     /** `kind` is VmRSS for the memory now, VmHWM for its peak. */
     megabytes(kind) {
       const status = readFileSync(`/proc/${child.pid}/status`, 'utf8');
@@ -49,20 +32,10 @@ export async function startNode(...options) {
       return 10 * (Number(fields[11]) + Number(fields[12]));
     },
     async kill() {
-      child.kill('SIGKILL');
-      await closed;
+      isKilled = true;
+      await child.stop('SIGKILL');
     },
   };
-  await node.says('serves');
-  return node;
-}
-
-export async function freeAddress() {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address();
-  await once(server.close(), 'close');
-  return `127.0.0.1:${port}`;
 }
 
 /** Describes the host that a measurement runs on, and how busy it is. */

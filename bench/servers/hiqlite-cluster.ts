@@ -1,9 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freeAddresses } from '../../test/support/launch/free-port.js';
 import { type Figures, parseFigures } from '../load/figures.ts';
 import { FILL, type PeerWork, TABLES } from '../load/works.ts';
 import { type Execute, NODES, type ServerCluster } from './cluster.ts';
-import { freeAddresses } from './ports.ts';
 import { ServerProcess } from './server-process.ts';
 
 /** Three nodes of hiqlite, each with the client in its process. The program is in bench/peers/hiqlite. */

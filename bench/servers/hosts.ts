@@ -1,10 +1,10 @@
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { freeAddresses } from '../../test/support/launch/free-port.js';
 import type { Figures } from '../load/figures.ts';
 import { buildDelayProxy, buildSlowSync } from '../load/programs.ts';
 import type { ProcessOptions } from '../load/worker-process.ts';
 import { type Conditions, NODES } from './cluster.ts';
-import { freeAddresses, portOf } from './ports.ts';
 import { ServerProcess } from './server-process.ts';
 
 /** The conditions of the rows `hosts-…`: three hosts in one region, with network disks. */
@@ -14,6 +14,10 @@ export const THREE_HOSTS = { roundTripMs: 0.5, syncMs: 1 } as const satisfies Co
 export interface Place {
   readonly bind: string;
   readonly address: string;
+}
+
+export function portOf(address: string): string {
+  return address.slice(address.lastIndexOf(':') + 1);
 }
 
 /** How many messages or syncs were delayed, and for how long in total. */

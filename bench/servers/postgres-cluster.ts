@@ -8,9 +8,8 @@ import { promisify } from 'node:util';
 import { POSTGRES_SCHEMA } from '../load/postgres-works.ts';
 import { WorkerProcess } from '../load/worker-process.ts';
 import { type Conditions, NODES } from './cluster.ts';
-import { Hosts } from './hosts.ts';
+import { Hosts, portOf } from './hosts.ts';
 import { DRIZZLE, install } from './peer-packages.ts';
-import { portOf } from './ports.ts';
 import { ServerProcess } from './server-process.ts';
 
 export const POSTGRES = 'PostgreSQL';

@@ -1,10 +1,10 @@
 import { mkdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freeAddresses } from '../../test/support/launch/free-port.js';
 import type { Figures } from '../load/figures.ts';
 import type { LoadProgram } from '../load/programs.ts';
 import { FILL, type PeerWork, ROWS, TABLES } from '../load/works.ts';
 import { type Execute, NODES, type ServerCluster } from './cluster.ts';
-import { freeAddresses } from './ports.ts';
 import { ServerProcess } from './server-process.ts';
 
 const RETRY_MS = 5;

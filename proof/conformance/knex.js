@@ -1,7 +1,8 @@
 // Knex's own integration tests of its client `better-sqlite3`, with ours in its place.
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { copyPackage } from '../../test/support/launch/copy-package.js';
 import { editFile } from './tools/workspace.js';
 
 export const source = {
@@ -88,9 +89,7 @@ exports.fresh = () => open(\`knex-\${++number}\`);
 /** Installs this build beside the tests, so that its client is based on the same copy of Knex. */
 function installOurs(cwd) {
   const place = join(cwd, 'node_modules', 'quorate');
-  mkdirSync(place);
-  cpSync(join(root, 'dist'), join(place, 'dist'), { recursive: true });
-  cpSync(join(root, 'package.json'), join(place, 'package.json'));
+  copyPackage(place, { folders: ['dist'] });
   symlinkSync('..', join(cwd, 'node_modules', 'knex'));
   const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
   for (const name of Object.keys(dependencies)) {

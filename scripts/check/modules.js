@@ -104,6 +104,9 @@ function checkStaysInSrc(file, text) {
   return false;
 }
 
+/** The test helpers that proof/ and bench/ may import too. */
+const LAUNCH_HELPERS = 'test/support/launch/';
+
 function checkImports(file, module, text) {
   for (const specifier of specifiersOf(text)) {
     if (!specifier.startsWith('.')) {
@@ -114,6 +117,7 @@ function checkImports(file, module, text) {
       continue;
     }
     const target = posix.join(posix.dirname(file), specifier);
+    if (target.startsWith(LAUNCH_HELPERS)) continue;
     importsOf.get(file).push(target);
     const [targetModule, ...rest] = locate(target);
     if (targetModule === module) checkInside(file, module, locate(file).slice(1), rest);

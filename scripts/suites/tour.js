@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
+import { Program } from '../../test/support/launch/program.js';
 import * as cluster from './tour/cluster.js';
 import * as commands from './tour/commands.js';
 import { RUNTIME, Site } from './tour/site.js';
@@ -48,7 +49,7 @@ if (unknown !== undefined) {
 async function runScenario(scenario) {
   // Home folders often have spaces and letters outside ASCII.
   const site = new Site(mkdtempSync(join(tmpdir(), 'quorate tour ü ')));
-  const result = await scenario(site).finally(() => site.endProcesses());
+  const result = await scenario(site).finally(() => Program.killAll());
   rmSync(site.folder, { recursive: true, maxRetries: 10 });
   return result;
 }

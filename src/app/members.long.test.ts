@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePort } from '../../test/support/processes/processes.ts';
+import { freeAddress } from '../../test/support/processes/processes.ts';
 import { directoryForFile } from '../../test/support/temporary-directory.ts';
 import { connect } from './connect.ts';
 import type { NodeOptions, QuorateNode } from './options.ts';
@@ -20,8 +20,6 @@ const issued = (name: string) => ({
 const SOON = { timeout: 30_000 };
 const PRICE = 'select cents from price';
 const root = directoryForFile('members');
-
-const freeAddress = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
 
 async function start(options: Partial<NodeOptions>): Promise<QuorateNode> {
   const address = options.address ?? (await freeAddress());

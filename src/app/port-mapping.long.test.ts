@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { connect as connectTcp, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { freePort } from '../../test/support/processes/processes.ts';
+import { freeAddress } from '../../test/support/processes/processes.ts';
 import { directoryForFile } from '../../test/support/temporary-directory.ts';
 import type { TokenStore } from '../client/index.ts';
 import { parseAddress } from '../common/base/index.ts';
@@ -22,8 +22,6 @@ const tls = { cert: pem('shared.crt'), key: pem('shared.key') };
 const WITH_TOKENS = { tls, acceptTokens: true };
 const SOON = { timeout: 30_000 };
 const root = directoryForFile('mapping');
-
-const freeAddress = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
 
 async function start(options: Partial<NodeOptions>): Promise<QuorateNode> {
   const address = options.address ?? (await freeAddress());

@@ -1,8 +1,9 @@
-import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { copyPackage } from '../support/launch/copy-package.js';
 import { INSTALLING } from '../support/processes/packages.ts';
 import { runCommand } from '../support/processes/processes.ts';
 
@@ -81,8 +82,7 @@ export async function install(
   }
   const quorate = join(directory, 'node_modules/quorate');
   rmSync(quorate, { recursive: true, force: true });
-  for (const part of ['dist/app', 'package.json'])
-    cpSync(join(CHECKOUT, part), join(quorate, part), { recursive: true });
+  copyPackage(quorate);
   const all = { ...files };
   if (recipeFile !== undefined && recipe !== undefined)
     all[recipeFile] = recipe.replace("['127.0.0.1:9001']", JSON.stringify(servers));

@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
 import { knownFault } from '../support/known-fault.ts';
+import { copyPackage } from '../support/launch/copy-package.js';
 import {
   generatePrismaClient,
   INSTALLING,
@@ -92,9 +93,7 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
 
   beforeAll(async () => {
     cpSync(join(checkout, 'test/interop/all-or-nothing'), root, { recursive: true });
-    // A copy finds the installed versions of the ORMs, not those of the checkout.
-    for (const part of ['dist/app', 'package.json'])
-      cpSync(join(checkout, part), join(root, 'node_modules/quorate', part), { recursive: true });
+    copyPackage(join(root, 'node_modules/quorate'));
     postgres = await startPostgres(postgresData);
     const address = `127.0.0.1:${await freePort()}`;
     node = await startNode({ dir: join(root, 'node'), address, ...PATIENT });

@@ -1,8 +1,9 @@
-import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { copyPackage } from '../support/launch/copy-package.js';
 import { installPackages } from '../support/processes/packages.ts';
 import { freePort, runCommand } from '../support/processes/processes.ts';
 import { Program } from '../support/processes/program.ts';
@@ -54,9 +55,7 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
   "the manual's sample runs on Drizzle 1.0",
   async () => {
     expect(installed).toMatchObject({ code: 0 });
-    for (const part of ['dist/app', 'package.json']) {
-      cpSync(join(checkout, part), join(root, 'node_modules/quorate', part), { recursive: true });
-    }
+    copyPackage(join(root, 'node_modules/quorate'));
     const page = readFileSync(join(checkout, 'docs/integrations/drizzle.md'), 'utf8');
     const sample = /^```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '';
     const program = sample.replace(': typeof db.transaction', '') + MORE;
@@ -120,11 +119,9 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired).each([
   'queries and their results have types with Drizzle %s',
   async (version, installedIn, program) => {
     const project = join(root, version);
-    for (const part of ['dist/types', 'dist/esm-types', 'package.json']) {
-      cpSync(join(checkout, part), join(project, 'node_modules/quorate', part), {
-        recursive: true,
-      });
-    }
+    copyPackage(join(project, 'node_modules/quorate'), {
+      folders: ['dist/types', 'dist/esm-types'],
+    });
     const orm = 'node_modules/drizzle-orm';
     symlinkSync(join(installedIn, orm), join(project, orm), 'junction');
     const files = ['db.mts', 'db.cts'].map((name) => join(project, name));

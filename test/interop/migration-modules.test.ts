@@ -1,9 +1,10 @@
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, test as anyTest, beforeAll, expect } from 'vitest';
 import type { QuorateNode } from '../../dist/index.js';
+import { copyPackage } from '../support/launch/copy-package.js';
 import { installPackages } from '../support/processes/packages.ts';
 import { type Finished, Program, startInProcess, stopAll } from '../support/processes/program.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
@@ -19,9 +20,7 @@ writeFileSync(
   JSON.stringify({ dependencies: { knex: '3.3.0', sequelize: '6.37.8' } }),
 );
 const installed = await installPackages(root, ['--ignore-scripts']);
-for (const part of ['dist/app', 'package.json']) {
-  cpSync(join(checkout, part), join(root, 'node_modules/quorate', part), { recursive: true });
-}
+copyPackage(join(root, 'node_modules/quorate'));
 const test = anyTest.skipIf(installed.code !== 0 && !interoperabilityRequired);
 let node: QuorateNode;
 let databases = 0;

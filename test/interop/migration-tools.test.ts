@@ -4,6 +4,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { IS_FULL_RUN } from '../support/full-run.ts';
+import { copyPackage } from '../support/launch/copy-package.js';
 import { INSTALLING, installPackages } from '../support/processes/packages.ts';
 import { freePort, runCommand } from '../support/processes/processes.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
@@ -44,11 +45,7 @@ const root = directoryForFile('migration-tools');
 writeFileSync(join(root, 'package.json'), JSON.stringify(PACKAGE));
 const installed = await installPackages(root, ['--ignore-scripts', '--legacy-peer-deps']);
 cpSync(fileURLToPath(new URL('migration-tools', import.meta.url)), root, { recursive: true });
-for (const part of ['dist/app', 'package.json']) {
-  cpSync(join(QUORATE_CHECKOUT, part), join(root, 'node_modules/quorate', part), {
-    recursive: true,
-  });
-}
+copyPackage(join(root, 'node_modules/quorate'), { checkout: QUORATE_CHECKOUT });
 
 test
   .skipIf(installed.code !== 0 && !interoperabilityRequired)

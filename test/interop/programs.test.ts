@@ -4,6 +4,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
+import { copyPackage } from '../support/launch/copy-package.js';
 import {
   generatePrismaClient,
   INSTALLING,
@@ -61,10 +62,7 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
     });
     await node.ready();
     url = `http://${http}`;
-    // A copy finds the installed version of Kysely, not that of the checkout.
-    const copy = join(root, 'node_modules/quorate');
-    cpSync(build, join(copy, 'dist'), { recursive: true });
-    cpSync(join(build, '../package.json'), join(copy, 'package.json'));
+    copyPackage(join(root, 'node_modules/quorate'), { folders: ['dist'] });
   });
 
   afterAll(async () => {

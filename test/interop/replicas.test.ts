@@ -10,8 +10,8 @@ import {
 } from '../../dist/index.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
 import { lead, votersAmong } from '../support/processes/members.ts';
-import { eventually, freePort, NodeProcess } from '../support/processes/processes.ts';
-import { freeAddress, SOON, untilForwarding } from '../support/processes/replicas.ts';
+import { eventually, freeAddress, freePort, NodeProcess } from '../support/processes/processes.ts';
+import { SOON, untilForwarding } from '../support/processes/replicas.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, RELEASE_0_5, RELEASE_0_6 } from './earlier-releases.ts';
 import { buildCNode, interoperabilityRequired } from './peers.ts';

@@ -1,7 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -10,6 +9,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import type { NodeOptions } from '../../../src/app/index.ts';
 import { assert } from '../../../src/common/base/index.ts';
+import { freeAddresses } from '../../../test/support/launch/free-port.js';
 import { isProcessSample, ownMemory, type ProcessSample } from '../cluster/process-sample.ts';
 import { type Measured, SoakSamples } from './samples.ts';
 import { SoakTraffic } from './traffic.ts';
@@ -84,7 +84,7 @@ class SoakNode {
 }
 
 async function startNodes(root: string): Promise<{ nodes: SoakNode[]; addresses: string[] }> {
-  const addresses = (await freePorts(NODES)).map((port) => `127.0.0.1:${port}`);
+  const addresses = await freeAddresses(NODES);
   const nodes: SoakNode[] = [];
   for (const address of addresses) {
     const dir = join(root, `node-${nodes.length + 1}`);
@@ -95,17 +95,6 @@ async function startNodes(root: string): Promise<{ nodes: SoakNode[]; addresses:
     assert((await node.answer()) === 'serves', 'a node did not start');
   }
   return { nodes, addresses };
-}
-
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => {
-    const address = server.address();
-    return typeof address === 'object' && address !== null ? address.port : 0;
-  });
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
 }
 
 /** Returns one row for each process. */

@@ -4,6 +4,7 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import process from 'node:process';
+import { freeAddresses } from '../../../test/support/launch/free-port.js';
 import { blocks } from './documented-samples.js';
 import { Background, run } from './run-program.js';
 
@@ -14,8 +15,8 @@ const APPLICATION = `
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startNode } from 'quorate';
 
-async function main(number, port) {
-  const at = (offset) => '127.0.0.1:' + (port + offset);
+async function main(number, addresses) {
+  const at = (index) => addresses[index];
   const node = await startNode({
     dir: 'data-' + number,
     address: at(number),
@@ -38,7 +39,7 @@ async function main(number, port) {
     await sleep(50);
   }
 }
-main(Number(process.argv[2]), Number(process.argv[3]));
+main(Number(process.argv[2]), process.argv[3].split(','));
 `;
 
 /** `tool` returns the path of a program of `EXECUTABLE_TOOLS`, or of esbuild or Bun. */
@@ -62,11 +63,11 @@ export async function checkExecutables(project, tool) {
 }
 
 async function survivesKilledLeader(project, directory) {
-  // Below the ports of outgoing connections, and above those of tests that run at the same time.
-  const port = 30_000 + (process.pid % 2_700);
-  const addresses = [0, 1, 2].map((number) => `127.0.0.1:${port + number}`);
+  // Those of the three nodes, then those of their HTTP ports.
+  const all = await freeAddresses(6);
+  const addresses = all.slice(0, 3);
   const instances = [0, 1, 2].map(
-    (number) => new Background(join(directory, 'app'), [`${number}`, `${port}`], directory),
+    (number) => new Background(join(directory, 'app'), [`${number}`, all.join()], directory),
   );
   const written = ({ output }) => Number([...output.matchAll(/wrote (\d+)\./g)].at(-1)[1]);
   try {

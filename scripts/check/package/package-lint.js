@@ -1,11 +1,8 @@
-// Checks the package with publint and are-the-types-wrong, and runs the client in Bun and Deno. Called by
-// pack-check.js, in a project with the installed package.
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import process from 'node:process';
-import { environment, run } from './run-program.js';
+import { freeAddress } from '../../../test/support/launch/free-port.js';
+import { startNodeProcess } from '../../../test/support/launch/program.js';
+import { run } from './run-program.js';
 
 export const LINTERS = ['publint@0.3.25', '@arethetypeswrong/cli@0.18.5'];
 export const RUNTIMES = ['bun@1.5.0', 'deno@2.9.6'];
@@ -28,20 +25,15 @@ export function lintPackage(project, archive, tool) {
 /** `tool` returns the path of a program of `RUNTIMES`. */
 export async function runClients(project, tool) {
   writeFileSync(join(project, 'client.mjs'), CLIENT);
-  // Below the ports of outgoing connections, and above those of tests that run at the same time.
-  const address = `127.0.0.1:${30_000 + (process.pid % 2_700)}`;
-  const node = spawn(
-    join(project, 'node_modules', '.bin', 'quorate'),
-    ['start', '--dir', join(project, 'data-clients'), '--address', address],
-    { env: environment, stdio: ['ignore', 'pipe', 'ignore'] },
-  );
+  const address = await freeAddress();
+  const flags = ['--dir', join(project, 'data-clients'), '--address', address];
+  const command = [join(project, 'node_modules', '.bin', 'quorate')];
+  const node = await startNodeProcess(flags, { command });
   try {
-    await once(node.stdout, 'data');
     run(tool('bun'), ['client.mjs', address], project);
     run(tool('deno'), ['run', '-A', '--node-modules-dir=manual', 'client.mjs', address], project);
     console.log('client: works in Bun and Deno');
   } finally {
-    node.kill();
-    await once(node, 'exit');
+    await node.stop();
   }
 }

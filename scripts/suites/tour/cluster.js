@@ -1,7 +1,8 @@
 // The scenario of the tour with three processes.
 import assert from 'node:assert/strict';
 import { connect } from '../../../dist/app/quorate.js';
-import { expectNotes, freeAddress, LIMIT_MS, NOTES, waitFor } from './site.js';
+import { freeAddress } from '../../../test/support/launch/free-port.js';
+import { expectNotes, LIMIT_MS, NOTES, waitFor } from './site.js';
 
 /** The leader is killed, the others continue, and it returns so late that it needs a snapshot. */
 export async function failover(site) {
@@ -34,7 +35,7 @@ export async function failover(site) {
     });
     const { lastIndex } = await db.cluster.status(leader.address);
     const killed = servers.indexOf(leader.address);
-    await nodes[killed].kill();
+    await nodes[killed].stop('SIGKILL');
     await waitFor('snapshots that replace the log of the killed node', async () => {
       await write();
       const others = servers.filter((address) => address !== leader.address);

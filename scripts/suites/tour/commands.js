@@ -1,7 +1,8 @@
 // Scenarios of the tour that use the command line.
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
-import { addNotes, expectNotes, freeAddress, NOTES, waitFor } from './site.js';
+import { freeAddress } from '../../../test/support/launch/free-port.js';
+import { addNotes, expectNotes, NOTES, waitFor } from './site.js';
 
 export async function everyday(site) {
   const address = await freeAddress();
@@ -28,7 +29,7 @@ export async function everyday(site) {
   await site.run('status', ...server);
   await site.run('backup', ...server, 'app', site.path('saved.sqlite'));
   assert.match(await site.run('inspect', 'data'), /in use by/);
-  await node.kill();
+  await node.stop('SIGKILL');
   await site.run('dump', 'data', 'app', 'dumped.sqlite');
   await site.run(
     'restore',

@@ -1,14 +1,10 @@
-// What the scenarios of the tour share: a folder, free addresses, nodes in this process, and the command line.
+// What the scenarios of the tour share: a folder, nodes in this process, and the command line.
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
-import { once } from 'node:events';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { startNode } from '../../../dist/app/quorate.js';
+import { PROGRAM, Program, startNodeProcess } from '../../../test/support/launch/program.js';
 
 const NODE = process.env.TOUR_NODE ?? process.execPath;
 const DENO_ARGUMENTS = 'deno' in process.versions ? ['run', '--allow-all'] : [];
@@ -16,7 +12,7 @@ const DENO_ARGUMENTS = 'deno' in process.versions ? ['run', '--allow-all'] : [];
 export const RUNTIME = ['Bun', 'Deno', 'Node'].find(
   (name) => name.toLowerCase() in process.versions,
 );
-const PROGRAM = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
+const COMMAND = [NODE, ...DENO_ARGUMENTS, PROGRAM];
 /** Limit of every wait. It only ends a scenario that hangs, so it suits an emulator on a busy machine. */
 export const LIMIT_MS = 180_000;
 
@@ -25,22 +21,6 @@ export async function waitFor(what, condition) {
   while (!(await condition())) {
     assert.ok(performance.now() < deadline, `timed out waiting for ${what}`);
     await sleep(50);
-  }
-}
-
-/** Below the ports that systems give to outgoing connections, which could take one before its node listens. */
-let port = 26_000 + randomInt(3_000);
-
-export async function freeAddress() {
-  for (;;) {
-    const server = createServer().listen(++port, '127.0.0.1');
-    try {
-      await once(server, 'listening');
-    } catch {
-      continue;
-    }
-    await new Promise((resolve) => server.close(resolve));
-    return `127.0.0.1:${port}`;
   }
 }
 
@@ -60,40 +40,8 @@ export async function expectNotes(db, count, options = {}) {
   assert.equal(check.integrity_check, 'ok');
 }
 
-/** A run of the command line. */
-class Command {
-  output = '';
-  isRunning = true;
-  #child;
-
-  constructor(args, cwd) {
-    const stdio = ['ignore', 'pipe', 'pipe'];
-    this.#child = spawn(NODE, [...DENO_ARGUMENTS, PROGRAM, ...args], { cwd, stdio });
-    for (const stream of [this.#child.stdout, this.#child.stderr]) {
-      stream.setEncoding('utf8').on('data', (text) => {
-        this.output += text;
-      });
-    }
-    this.#child.on('close', () => {
-      this.isRunning = false;
-    });
-  }
-
-  async exitCode() {
-    await waitFor('a command to end', () => !this.isRunning);
-    return this.#child.exitCode;
-  }
-
-  async kill() {
-    this.#child.kill('SIGKILL');
-    await this.exitCode();
-  }
-}
-
-/** The folder of one scenario, and the processes that it has started there. */
+/** The folder of one scenario, and what it runs there. */
 export class Site {
-  #commands = [];
-
   constructor(folder) {
     this.folder = folder;
   }
@@ -120,35 +68,29 @@ export class Site {
     }
   }
 
-  #spawn(args) {
-    const command = new Command(args, this.folder);
-    this.#commands.push(command);
-    return command;
+  async #finish(args) {
+    const program = new Program([...COMMAND, ...args], { cwd: this.folder });
+    const { code } = await program.finish(LIMIT_MS);
+    return { code, output: program.output };
   }
 
   /** Runs a command that must succeed, and returns its output. */
   async run(...args) {
-    const command = this.#spawn(args);
-    assert.equal(await command.exitCode(), 0, `quorate ${args.join(' ')}\n${command.output}`);
-    return command.output;
+    const { code, output } = await this.#finish(args);
+    assert.equal(code, 0, `quorate ${args.join(' ')}\n${output}`);
+    return output;
   }
 
   /** Runs a command that must fail, and returns its output. */
   async fail(...args) {
-    const command = this.#spawn(args);
-    assert.notEqual(await command.exitCode(), 0, `quorate ${args.join(' ')}\n${command.output}`);
-    return command.output;
+    const { code, output } = await this.#finish(args);
+    assert.ok(code > 0, `quorate ${args.join(' ')} ended with ${code}\n${output}`);
+    return output;
   }
 
   /** Starts a node in a process of its own, and waits until it serves. */
-  async start(name, address, ...flags) {
-    const command = this.#spawn(['start', '--dir', name, '--address', address, ...flags]);
-    await waitFor(`node ${name}`, () => command.output.includes('serves') || !command.isRunning);
-    assert.ok(command.isRunning, command.output);
-    return command;
-  }
-
-  async endProcesses() {
-    await Promise.all(this.#commands.map((command) => command.kill()));
+  start(name, address, ...flags) {
+    const options = { command: COMMAND, cwd: this.folder, limitMs: LIMIT_MS };
+    return startNodeProcess(['--dir', name, '--address', address, ...flags], options);
   }
 }

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { closeSync, constants, existsSync, openSync, readdirSync, readFileSync } from 'node:fs';
 import process from 'node:process';
-import { addNotes, expectNotes, freeAddress, RUNTIME, waitFor } from './site.js';
+import { freeAddress } from '../../../test/support/launch/free-port.js';
+import { addNotes, expectNotes, RUNTIME, waitFor } from './site.js';
 
 const FREQUENT_SNAPSHOTS = { snapshot: { threshold: 16, trailing: 4 } };
 /** libuv's flag for opening a file without sharing it, as virus scanners do. Other systems have no such locks. */

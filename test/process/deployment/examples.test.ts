@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { afterEach, expect, it, vi } from 'vitest';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { votersAmong } from '../../support/processes/members.ts';
-import { freePort } from '../../support/processes/processes.ts';
+import { freeAddress, freePort } from '../../support/processes/processes.ts';
 import { Program } from '../../support/processes/program.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
 
@@ -22,10 +22,6 @@ afterEach(() => Program.killAll());
 async function alone(name: string) {
   const env = { ADDRESS: await freeAddress(), DATA: mkdtempSync(join(root, 'data-')) };
   return new Program([process.execPath, `${EXAMPLES}/${name}`], { env }).finish(LIMIT_MS);
-}
-
-async function freeAddress(): Promise<string> {
-  return `127.0.0.1:${await freePort()}`;
 }
 
 function story(name: string) {

@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, expect, onTestFailed, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
+import { copyPackage } from '../../support/launch/copy-package.js';
 import { installPackages } from '../../support/processes/packages.ts';
 import { eventually, freePort } from '../../support/processes/processes.ts';
 import { Program, quorate } from '../../support/processes/program.ts';
@@ -146,8 +147,7 @@ async function install(): Promise<void> {
   const { scripts: _scripts, ...manifest } = JSON.parse(
     fs.readFileSync(pathOf('package.json'), 'utf8'),
   );
-  for (const part of ['bin', 'dist'])
-    fs.cpSync(pathOf(part), join(staged, part), { recursive: true });
+  copyPackage(staged, { folders: ['bin', 'dist'] });
   fs.writeFileSync(join(staged, 'package.json'), JSON.stringify(manifest));
   const packed = await new Program(['npm', 'pack', '--silent'], { cwd: staged }).finish(BUILD_MS);
   expect(packed).toMatchObject({ code: 0 });

@@ -11,7 +11,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
 import { DropInProject } from '../../support/processes/drop-in-project.ts';
-import { freePort } from '../../support/processes/processes.ts';
+import { freeAddress } from '../../support/processes/processes.ts';
 import { Program } from '../../support/processes/program.ts';
 
 /* Which modules quorate/register replaces, and which database a file is. */
@@ -35,7 +35,6 @@ The data of this file is in a Quorate cluster. To use it, start Node with --impo
 To turn it into a SQLite file again, use the command quorate backup.
 `;
 const saying = (text: string): unknown => expect.stringContaining(text);
-const freeAddress = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
 let node: QuorateNode;
 
 beforeAll(async () => {

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
 import { DropInProject, quiet } from '../../support/processes/drop-in-project.ts';
-import { freePort } from '../../support/processes/processes.ts';
+import { freeAddress } from '../../support/processes/processes.ts';
 import { Program } from '../../support/processes/program.ts';
 
 /* quorate/register in real processes. test/interop/synchronous-drivers.test.ts compares it with the real drivers. */
@@ -29,10 +29,6 @@ afterAll(async () => {
   await node.close();
   rmSync(project.root, { recursive: true });
 });
-
-async function freeAddress(): Promise<string> {
-  return `127.0.0.1:${await freePort()}`;
-}
 
 async function embedded(dir: string): Promise<NodeJS.ProcessEnv> {
   return { QUORATE_DIR: dir, QUORATE_ADDRESS: await freeAddress() };

@@ -1,6 +1,7 @@
-import { cpSync, mkdirSync, symlinkSync } from 'node:fs';
+import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { copyPackage } from '../../support/launch/copy-package.js';
 import { freePort } from '../../support/processes/processes.ts';
 import { directoryForTest } from '../../support/temporary-directory.ts';
 
@@ -10,10 +11,7 @@ const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 export async function install(): Promise<{ installed: string; dir: string; address: string }> {
   const parent = directoryForTest('package');
   const installed = join(parent, 'quorate');
-  mkdirSync(installed);
-  for (const name of ['bin', 'dist/app', 'dist/dashboard/page', 'package.json']) {
-    cpSync(join(ROOT, name), join(installed, name), { recursive: true });
-  }
+  copyPackage(installed, { folders: ['bin', 'dist/app', 'dist/dashboard/page'] });
   symlinkSync(join(ROOT, 'node_modules'), join(installed, 'node_modules'));
   return { installed, dir: join(parent, 'data'), address: `127.0.0.1:${await freePort()}` };
 }

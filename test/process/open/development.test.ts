@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { freeAddress, PATIENT, Shop } from './shop.ts';
+import { freeAddress } from '../../support/processes/processes.ts';
+import { PATIENT, Shop } from './shop.ts';
 
 const DEVELOPMENT = { NODE_ENV: 'development' };
 const ADD = "insert into item (name) values ('lamp')";

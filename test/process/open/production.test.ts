@@ -5,8 +5,9 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
 import { votersAmong } from '../../support/processes/members.ts';
+import { freeAddress } from '../../support/processes/processes.ts';
 import { Program } from '../../support/processes/program.ts';
-import { freeAddress, type Instance, memberVariables, PATIENT, Shop } from './shop.ts';
+import { type Instance, memberVariables, PATIENT, Shop } from './shop.ts';
 
 const REGISTER = fileURLToPath(new URL('../../../dist/app/quorate-register.cjs', import.meta.url));
 const ADD = "insert into item (name) values ('lamp')";

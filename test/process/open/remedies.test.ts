@@ -3,8 +3,9 @@ import { rmSync } from 'node:fs';
 import process from 'node:process';
 import { expect, test } from 'vitest';
 import { votersAmong } from '../../support/processes/members.ts';
+import { freeAddress } from '../../support/processes/processes.ts';
 import { PROGRAM, Program, quorate } from '../../support/processes/program.ts';
-import { freeAddress, memberVariables, PATIENT, Shop } from './shop.ts';
+import { memberVariables, PATIENT, Shop } from './shop.ts';
 
 const DEVELOPMENT = { NODE_ENV: 'development' };
 const ADD = "insert into item (name) values ('lamp')";

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import { freePort } from '../../support/processes/processes.ts';
+import { freeAddress } from '../../support/processes/processes.ts';
 import { type Finished, Program } from '../../support/processes/program.ts';
 import { directoryForTest } from '../../support/temporary-directory.ts';
 
@@ -46,10 +46,6 @@ export class Shop {
   script(variables: NodeJS.ProcessEnv, sql: string): Promise<Finished> {
     return this.start(variables, sql).finish();
   }
-}
-
-export async function freeAddress(): Promise<string> {
-  return `127.0.0.1:${await freePort()}`;
 }
 
 /** Returns the variables of each member of a new cluster. */

@@ -6,9 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
-import { eventually, freePort } from '../../support/processes/processes.ts';
+import { eventually, freeAddress, freePort } from '../../support/processes/processes.ts';
 import { answerOf, Program, startProgram } from '../../support/processes/program.ts';
-import { CERT, freeAddress, KEY, SOON, TLS, TLS_FLAGS } from '../../support/processes/replicas.ts';
+import { CERT, KEY, SOON, TLS, TLS_FLAGS } from '../../support/processes/replicas.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* The service of examples/production runs as two disposable instances, each with a replica, and reads with `lease`. */

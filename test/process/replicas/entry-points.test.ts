@@ -9,6 +9,7 @@ import {
   startNode,
 } from '../../../dist/index.js';
 import { DropInProject } from '../../support/processes/drop-in-project.ts';
+import { freeAddress } from '../../support/processes/processes.ts';
 import {
   answerOf,
   PROGRAM,
@@ -16,7 +17,7 @@ import {
   startInProcess,
   stopAll,
 } from '../../support/processes/program.ts';
-import { freeAddress, SOON, TLS } from '../../support/processes/replicas.ts';
+import { SOON, TLS } from '../../support/processes/replicas.ts';
 import { directoryForTest } from '../../support/temporary-directory.ts';
 
 const SECRET = 'a secret of the customer';

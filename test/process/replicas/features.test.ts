@@ -19,11 +19,10 @@ import { BALANCED, LedgerLoad } from '../../support/ledger-load.ts';
 import { Crowd } from '../../support/processes/crowd.ts';
 import { DropInProject } from '../../support/processes/drop-in-project.ts';
 import { lead } from '../../support/processes/members.ts';
-import { eventually } from '../../support/processes/processes.ts';
+import { eventually, freeAddress } from '../../support/processes/processes.ts';
 import { Program, startInProcess, startProgram, stopAll } from '../../support/processes/program.ts';
 import {
   CERT,
-  freeAddress,
   KEY,
   SOON,
   TLS,

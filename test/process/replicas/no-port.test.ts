@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { startNode } from '../../../dist/index.js';
-import { freeAddress } from '../../support/processes/replicas.ts';
+import { freeAddress } from '../../support/processes/processes.ts';
 import { directoryForTest } from '../../support/temporary-directory.ts';
 
 /** An IP address that is reserved for documentation, so that no host can listen on it. */

@@ -1,11 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
-import { once } from 'node:events';
-import { createServer } from 'node:net';
+import { spawn } from 'node:child_process';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
+import { PROGRAM, Program } from '../launch/program.js';
 
-const PROGRAM = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
+export { freeAddress, freePort } from '../launch/free-port.js';
 
 /** A node under test: Quorate's command line or the C program. Ended by pid at the end of the test. */
 export class NodeProcess {
@@ -13,7 +10,7 @@ export class NodeProcess {
   readonly address: string;
   readonly directory: string;
   readonly #command: readonly string[];
-  #child: ChildProcess | undefined;
+  #program: Program | undefined;
   output = '';
 
   private constructor(id: number, address: string, directory: string, command: readonly string[]) {
@@ -92,44 +89,31 @@ export class NodeProcess {
   }
 
   async start(): Promise<void> {
-    const [program = '', ...args] = this.#command;
-    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'pipe'] });
-    this.#child = child;
-    child.stderr?.on('data', (chunk) => {
-      this.output += chunk;
-    });
-    const started = new Promise<boolean>((resolve) => {
-      child.stdout?.on('data', (chunk) => {
-        this.output += chunk;
-        if (this.output.includes('serves')) resolve(true);
-      });
-      child.once('exit', () => resolve(false));
-      child.once('error', () => resolve(false));
-    });
-    if (!(await started)) throw new Error(`${this.address} did not start:\n${this.output}`);
+    const onOutput = (text: string): void => {
+      this.output += text;
+    };
+    this.#program = new Program(this.#command, { onOutput });
+    // The test's own timeout ends this wait.
+    await this.#program.serves(Number.POSITIVE_INFINITY);
   }
 
   /** The node's connections stay open, and nothing answers, as when its host has failed. */
   freeze(): void {
-    this.#child?.kill('SIGSTOP');
+    this.#program?.signal('SIGSTOP');
   }
 
   /** Stops the node for a moment, as a CPU quota does. */
   async freezeFor(ms: number): Promise<void> {
     this.freeze();
     await new Promise((resolve) => setTimeout(resolve, ms));
-    this.#child?.kill('SIGCONT');
+    this.#program?.signal('SIGCONT');
   }
 
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
-    const child = this.#child;
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return null;
-    const gone = once(child, 'exit');
-    child.kill(signal);
-    const late = setTimeout(() => child.kill('SIGKILL'), 10_000);
-    await gone;
-    clearTimeout(late);
-    return child.exitCode;
+    const program = this.#program;
+    if (program === undefined || program.hasEnded) return null;
+    program.signal(signal);
+    return (await program.finish(10_000)).code;
   }
 }
 
@@ -174,30 +158,6 @@ export async function runCommand(
 /** Runs Quorate's command line to its end. */
 export function quorate(args: readonly string[], input = ''): Promise<CommandResult> {
   return runCommand([process.execPath, PROGRAM, ...args], { input });
-}
-
-/** Below the ports that systems give to outgoing connections: one of those could take it before its server begins. */
-const FIRST_PORT = 10_000;
-/** Each worker has its own, and comes back to one as late as it can: a server may begin long after its port was found, or again. */
-const PORTS_OF_WORKER = 2_000;
-const firstOfWorker = FIRST_PORT + Number(process.env.VITEST_POOL_ID ?? 0) * PORTS_OF_WORKER;
-let turn = randomInt(PORTS_OF_WORKER);
-
-/** For a server on 127.0.0.1. */
-export async function freePort(): Promise<number> {
-  for (;;) {
-    turn = (turn + 1) % PORTS_OF_WORKER;
-    const port = firstOfWorker + turn;
-    const server = createServer().listen(port, '127.0.0.1');
-    const isFree = await once(server, 'listening').then(
-      () => true,
-      () => false,
-    );
-    if (!isFree) continue;
-    server.close();
-    await once(server, 'close');
-    return port;
-  }
 }
 
 /** Tries until it holds; the last failure is thrown after `limitMs`, which is for a busy machine. */

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { QuorateNode } from '../../../dist/index.js';
-import { eventually, freePort } from './processes.ts';
+import { eventually } from './processes.ts';
 
 export const [CERT, KEY] = ['crt', 'key'].map((ending) =>
   fileURLToPath(new URL(`../../../testdata/tls/shared.${ending}`, import.meta.url)),
@@ -10,10 +10,6 @@ export const TLS = { cert: readFileSync(CERT), key: readFileSync(KEY) };
 export const TLS_FLAGS = ['--cert', CERT, '--key', KEY];
 /** For `expect.poll` on a busy machine. */
 export const SOON = { timeout: 90_000, interval: 250 };
-
-export async function freeAddress(): Promise<string> {
-  return `127.0.0.1:${await freePort()}`;
-}
 
 /** Waits until a replica reports that it forwards its reads, with this text in the reason. */
 export async function untilForwarding(replica: QuorateNode, reason: string): Promise<void> {
