@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../common/base/index.ts';
+import { type Clock, must, type Timer } from '../../common/base/index.ts';
 import type { EndListener } from '../call.ts';
 
 /** A read that has waited from one check to the next makes the client try the way to the leader. */
@@ -7,6 +7,8 @@ const CHECK_MS = 200;
 const TRY_MS = 2_000;
 
 export interface WaitingRead extends EndListener {
+  /** Position in the list of the watch, from 1; 0 = not in the list. */
+  position: number;
   /** Sends the read elsewhere. */
   giveUp(): void;
 }
@@ -18,8 +20,8 @@ export interface WaitingRead extends EndListener {
 export class CutOffWatch {
   readonly #clock: Clock;
   readonly #worksThroughRelay: (timeoutMs: number) => Promise<boolean>;
-  /** Oldest first. */
-  readonly waiting = new Set<WaitingRead>();
+  /** In no order. A Set would keep ended reads alive through its old tables, and so make each garbage collection slow. */
+  readonly #waiting: WaitingRead[] = [];
   /** One timer serves all reads, since most are confirmed in less time than it takes to set and cancel one. */
   #timer: Timer | undefined;
   #trying: Promise<void> | undefined;
@@ -29,18 +31,26 @@ export class CutOffWatch {
     this.#worksThroughRelay = worksThroughRelay;
   }
 
-  /** The caller removes the read from `waiting` when it ends. */
   add(read: WaitingRead): void {
-    this.waiting.add(read);
+    read.position = this.#waiting.push(read);
     if (this.#timer === undefined) this.#checkLater();
   }
 
+  /** Call this when a read ends. Further calls have no effect. */
+  remove(read: WaitingRead): void {
+    if (read.position === 0) return;
+    const last = must(this.#waiting.pop());
+    if (last !== read) this.#waiting[read.position - 1] = last;
+    last.position = read.position;
+    read.position = 0;
+  }
+
   #checkLater(): void {
-    const [oldest] = this.waiting;
+    const earlier = [...this.#waiting];
     this.#timer = this.#clock.after(CHECK_MS, () => {
       this.#timer = undefined;
-      if (this.waiting.has(oldest)) void this.tryRelay();
-      if (this.waiting.size > 0) this.#checkLater();
+      if (earlier.some(({ position }) => position !== 0)) void this.tryRelay();
+      if (this.#waiting.length > 0) this.#checkLater();
     });
     this.#timer.unref?.();
   }
@@ -49,7 +59,7 @@ export class CutOffWatch {
   tryRelay(): Promise<void> {
     this.#trying ??= this.#worksThroughRelay(TRY_MS).then((works) => {
       this.#trying = undefined;
-      if (works) for (const read of [...this.waiting]) read.giveUp();
+      if (works) for (const read of [...this.#waiting]) read.giveUp();
     });
     return this.#trying;
   }
