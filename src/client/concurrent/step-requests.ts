@@ -55,6 +55,7 @@ function linearizableRequest(run: RunRequest, statements: RunRequest['statements
   return {
     kind: 'statement',
     statements,
+    steps: undefined,
     write: false,
     rows: undefined,
     consistency: 'linearizable',

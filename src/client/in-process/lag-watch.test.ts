@@ -82,6 +82,26 @@ test.for([
     asked++;
     return pause(clock, SLOW_MS).then(() => index);
   };
-  expect(await clock.until(watch.forDraft(askLeader))).toBe(expected);
+  expect(await clock.until(watch.forDraft('app', askLeader))).toBe(expected);
   expect(asked).toBe(questions);
+});
+
+test('drafts share a read index of the leader only if it was asked for after they began', async () => {
+  const { clock, node, watch, commit } = setUp();
+  node.answerMs = 10 * SLOW_MS;
+  const asked: string[] = [];
+  const begin = (database: string) =>
+    watch.forDraft(database, () => {
+      const index = node.committed;
+      asked.push(database);
+      return pause(clock, SLOW_MS).then(() => index);
+    });
+  const first = commit();
+  const drafts = [begin('app'), begin('app'), begin('other')];
+  await clock.advance(LAGGING_MS + 1);
+  const second = commit();
+  drafts.push(begin('other'));
+  await clock.advance(LAGGING_MS + 1);
+  expect(asked).toEqual(['app', 'other', 'other']);
+  expect(await clock.until(Promise.all(drafts))).toEqual([first, first, first, second]);
 });

@@ -18,6 +18,8 @@ export class LagWatch {
   #isLagging = false;
   /** The latest log index for which a transaction has gone to the leader. */
   #missedIndex = 0;
+  /** The last read index that a draft has asked the leader for. */
+  #asked: { readonly database: string; readonly index: Promise<LogIndex> } | undefined;
 
   constructor(node: InProcessNode, clock: Clock) {
     this.#node = node;
@@ -63,13 +65,20 @@ export class LagWatch {
   /**
    * Returns a read index that the node has applied, for a draft to begin on; undefined = it must begin at a node. A late
    * confirmation may only mean that the leader is far away. So `askLeader` then gets a second read index, which does not
-   * wait for this node.
+   * wait for this node. On a busy host most confirmations are late, so one answer serves all drafts that began before it
+   * was asked for.
    */
-  async forDraft(askLeader: () => Promise<LogIndex>): Promise<LogIndex | undefined> {
+  async forDraft(
+    database: string,
+    askLeader: () => Promise<LogIndex>,
+  ): Promise<LogIndex | undefined> {
     if (this.#node.isDetached) return undefined;
+    const tooOld = this.#asked;
     const { promise, resolve } = withResolvers<LogIndex | undefined>();
     const late = this.#clock.after(LAGGING_MS, () => {
-      askLeader().then(
+      if (this.#asked === tooOld || this.#asked?.database !== database)
+        this.#asked = { database, index: askLeader() };
+      this.#asked.index.then(
         (index) => resolve(this.#hasApplied(index) ? index : undefined),
         () => resolve(undefined),
       );
