@@ -51,8 +51,8 @@ export interface Attempts {
   readonly late?:
     | { readonly times: number; readonly again: number; readonly done?: number }
     | undefined;
-  /** True if the migration was given up at once, because writers were too fast for it. */
-  readonly isOutrun?: boolean | undefined;
+  /** True if the migration was given up at once, because it would not have ended. */
+  readonly isGivenUp?: boolean | undefined;
   /** Set if the migration would break statements that older releases still send. */
   readonly breaks?: BrokenCode | undefined;
 }

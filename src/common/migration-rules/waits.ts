@@ -373,7 +373,7 @@ export function waitsOf(
     const why = 'the migration breaks older code, so an operator must approve it';
     add('finalize', why, [['release', name]]);
   }
-  const { attempts, error, replaced, late, breaks, isOutrun } = attemptsAt(jobs.get(name), entry);
+  const { attempts, error, replaced, late, breaks, isGivenUp } = attemptsAt(jobs.get(name), entry);
   if (replaced) {
     const why = 'a newer build contains an edited version of this migration: deploy that build';
     add(
@@ -383,7 +383,7 @@ export function waitsOf(
     );
   } else if (attempts >= attemptsMax) {
     const why = `the migration failed ${attempts} times and will not be retried automatically. The last error: ${error}`;
-    add('repair', isOutrun ? error : why, [['repair', name]]);
+    add('repair', isGivenUp ? error : why, [['repair', name]]);
   } else if (late !== undefined && isAhead(late.again, presence.nowMs)) {
     const at = new Date(late.again).toISOString();
     add('pause', `the migration took too long and will be retried at ${at}: ${error}`, [

@@ -75,8 +75,10 @@ export class Replicas {
   beginFaults(): void {
     const { profile } = this.#world;
     if (profile.replicas === undefined) return;
-    // A trial must know all faults of the members. Without faults, no application may lose its replica.
-    const allowed = profile.trial === undefined ? WITH_THE_LEADER : OF_THE_REPLICA;
+    // A trial must know all faults of the members, and a migration beside fast writes needs a leader for some seconds.
+    const sparesLeader = profile.trial !== undefined || profile.outrunsMigration === true;
+    const allowed = sparesLeader ? OF_THE_REPLICA : WITH_THE_LEADER;
+    // Without faults, no application may lose its replica.
     const faults = isFaultless(profile) ? GRACEFUL : allowed;
     for (const slot of this.#slots.slice(isFaultless(profile) ? 1 : 0)) {
       this.#disturb(slot, faults, profile.replicas.faultEveryMs).catch((error: unknown) =>

@@ -300,7 +300,7 @@ export type KnownErrorCode =
   // The migration is not the next one in order. If an earlier migration is still pending, apply that one first. If
   // later migrations are already applied, see [merged branches](docs/migrations/hot-fixes.md).
   | 'MIGRATION_OUT_OF_ORDER'
-  // This version of the migration has failed three times or cannot keep up with writes, or an edited backfill cannot safely restart.
+  // This version of the migration has failed three times or cannot catch up, or an edited backfill cannot safely restart.
   // [Fix the migration, then run `repair`](docs/migrations/troubleshoot-migrations.md#a-migration-fails).
   | 'MIGRATION_STUCK'
   // The migration changes more than `transactionBytes`, or blocked writers for longer than `stallMs`. Do the work in

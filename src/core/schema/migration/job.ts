@@ -13,6 +13,7 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import { type InternalSql, text } from '../../engine/index.ts';
 import { putRow } from './put-row.ts';
+import { type CopyPosition, type Setbacks, setbacksAfter } from './setbacks.ts';
 
 export interface BatchProgress {
   readonly after: Value;
@@ -56,9 +57,8 @@ interface Details {
 interface OnlineProgress extends OnlineState {
   /** How far it has come, through all of its phases. Older versions count only the copied rows. */
   readonly reached?: number;
+  readonly setbacks?: Setbacks | undefined;
 }
-
-type CopyRecord = MigrationProgress & { readonly reached: number; readonly isReady: boolean };
 
 /** State of a backfill. Stale if `done` or `batches` differ from the job's row: an older release ran more batches. */
 interface Filled extends BatchEffect, Omit<BatchProgress, 'after'> {
@@ -72,8 +72,6 @@ const TEXTS_MAX = 10;
 const DRY_RUNS_MAX = 3;
 /** Wait before retrying a migration that took too long. It doubles with each further slow attempt. */
 const FIRST_PAUSE_MS = 5_000;
-
-const NOT_COPIED: CopyRecord = { done: 0, reached: 0, isReady: false };
 
 /** Progress of a backfill that has not begun. */
 export const NOT_STARTED: BatchProgress = { after: null, done: 0, batches: 0 };
@@ -107,9 +105,9 @@ export class MigrationJob {
     if (this.actingDrops.length > 0) this.#putActing(undefined);
   }
 
-  /** Records that writers are too fast for the migration. Older versions understand that no attempt is left. */
-  outrun(error: string): void {
-    this.#putAttempts({ ...NO_ATTEMPTS, attempts: ATTEMPTS_MAX, error, isOutrun: true });
+  /** Records that the migration would not end. Older versions understand that no attempt is left. */
+  givenUp(error: string): void {
+    this.#putAttempts({ ...NO_ATTEMPTS, attempts: ATTEMPTS_MAX, error, isGivenUp: true });
   }
 
   /** The DROPs of a function whose ON DELETE actions an earlier run has turned out to need. */
@@ -201,10 +199,19 @@ export class MigrationJob {
     return this.#read().details.online?.checksum === this.#checksum;
   }
 
-  /** Records that the migration runs online, and how far the copy has come. */
-  putOnline({ done, reached, isReady, stage, remaining }: CopyRecord = NOT_COPIED): void {
+  /** Records that the migration runs online. */
+  beginOnline(): void {
     const { details, ...row } = this.#read();
-    const online = { checksum: this.#checksum, isReady, reached, stage, remaining };
+    const online = { checksum: this.#checksum, isReady: false, reached: 0 };
+    this.#put({ ...row, done: 0 }, { ...details, online });
+  }
+
+  /** Records how far a batch has brought the copy. Throws GivenUp. */
+  putOnline(batch: MigrationProgress & CopyPosition, nowMs: number): void {
+    const { done, reached, isReady, stage, remaining } = batch;
+    const { details, ...row } = this.#read();
+    const setbacks = setbacksAfter(this.#key.name, details.online ?? {}, batch, nowMs);
+    const online = { checksum: this.#checksum, isReady, reached, stage, remaining, setbacks };
     if (row.done === done && JSON.stringify(details.online) === JSON.stringify(online)) return;
     this.#put({ ...row, done }, { ...details, online });
   }
@@ -291,7 +298,7 @@ export function forgetJob(sql: InternalSql, namespace: string, name: string): vo
 /** Records that no online migration has a copy any more. */
 export function forgetCopies(sql: InternalSql): void {
   sql.rows`update __quorate_schema_job set done = 0,
-    x = json_set(json_remove(x, '$.online.stage', '$.online.remaining'), '$.online.isReady', json('false'))
+    x = json_set(json_remove(x, '$.online.stage', '$.online.remaining', '$.online.setbacks'), '$.online.isReady', json('false'))
     where x -> '$.online' is not null`;
 }
 

@@ -1,5 +1,5 @@
-import { QuorateError, shellCommand } from '../../../common/base/index.ts';
 import { ONLINE_BATCH_MS } from '../../../common/migration-rules/index.ts';
+import { GivenUp } from './given-up.ts';
 
 /** No batch aims at more than this share of the migration's `stallMs`. Writers also wait while it is encoded for the log. */
 const STALL_SHARE = 0.25;
@@ -111,19 +111,14 @@ export interface OutrunFacts {
 export const RAISE_STALL_MS =
   "raise the migration's stallMs, which lets it block writers for longer";
 
-/** Thrown if a migration is given up because writers are faster. Only an operator starts it again. */
-export class Outrun extends QuorateError {
-  /** The message without the migration's name and the command. */
-  readonly why: string;
-
-  constructor(name: string, { tables, race, remedies }: OutrunFacts) {
-    const seconds = race.ms / 1000;
-    const [added, done] = [race.added, race.done].map((rows) => Math.round(rows / seconds));
-    const why =
-      `the migration was stopped, because it cannot keep up with the writes to ${tables.join(', ')}. ` +
+/** Returns the error of a migration that is given up because writers are faster. */
+export function outrun(name: string, { tables, race, remedies }: OutrunFacts): GivenUp {
+  const seconds = race.ms / 1000;
+  const [added, done] = [race.added, race.done].map((rows) => Math.round(rows / seconds));
+  return new GivenUp(
+    name,
+    `it cannot keep up with the writes to ${tables.join(', ')}. ` +
       `For ${Math.round(seconds)} s, writes added about ${added} rows a second to its work, and its largest batches did ${done}. ` +
-      `${['Reduce the writes while it runs', ...remedies].join(', or ')}. Then start it again`;
-    super('MIGRATION_STUCK', `${name}: ${why}: ${shellCommand`quorate migrate repair ${name}`}`);
-    this.why = why;
-  }
+      ['Reduce the writes while it runs', ...remedies].join(', or '),
+  );
 }

@@ -6,7 +6,7 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
-import { Outrun, Pace, RAISE_STALL_MS } from './pace.ts';
+import { outrun, Pace, RAISE_STALL_MS } from './pace.ts';
 import { applyBatch, type MigrationContext } from './schema-transaction.ts';
 
 type Request = MigrationContext['request'] & {
@@ -30,7 +30,7 @@ export class PacedBackfill {
 
   /**
    * Does the work of one transaction, and returns the answer to the client. No batch is added after `limitPages` are
-   * written. Throws Outrun.
+   * written. Throws GivenUp.
    */
   step(context: MigrationContext, request: Request, limitPages: number) {
     const { sql } = context.store;
@@ -53,7 +53,7 @@ export class PacedBackfill {
       // A column change has neither option.
       const remedies =
         isFull || lag.left !== undefined ? [] : [RAISE_STALL_MS, 'lower its pauseMs if it has one'];
-      throw new Outrun(context.entry.name, { tables: [request.batch.table], race, remedies });
+      throw outrun(context.entry.name, { tables: [request.batch.table], race, remedies });
     }
   }
 

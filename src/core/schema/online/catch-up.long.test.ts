@@ -25,6 +25,16 @@ function table(rows: number): string {
   return `create table t (id integer primary key, a int, b text, c text); ${insert(rows)}`;
 }
 
+function changeLeader({ world }: OnlineRun): void {
+  world.unlead();
+  world.lead();
+}
+
+function changeSchema(run: OnlineRun): void {
+  run.write('create table other (a)');
+  run.write('drop table other');
+}
+
 /** Runs the migration with these writes after each request, and returns the outcome and all answers. */
 function beside(run: OnlineRun, writes: readonly string[], turnMs = 0) {
   const answers: OnlineRun['answer'][] = [];
@@ -59,8 +69,7 @@ describe('an online migration (ML5)', () => {
     run.finish(() => Number(run.answer.done) > 1_000);
     const { done, remaining } = run.answer;
     expect(Math.abs(Number(done) + Number(remaining) - 3_000)).toBeLessThan(30);
-    run.world.unlead();
-    run.world.lead();
+    changeLeader(run);
     const { answers } = beside(run, []);
     expect(answers[0].done).toBe(done);
     const stages = answers.map(({ stage }) => stage).filter((each, i, all) => each !== all[i - 1]);
@@ -88,6 +97,50 @@ describe('an online migration (ML5)', () => {
     expect(beside(run, [], TURN_MS).outcome).toBe('applied');
   });
 
+  describe.each([
+    ['the leader', changeLeader],
+    ['the schema', changeSchema],
+  ])('that is set back by changes of %s', (_, change) => {
+    /** Changes it after every third request, of which each takes `turnMs`. */
+    function interrupted(run: OnlineRun, times: number, turnMs: number): string {
+      let requests = 0;
+      return run.finish(() => {
+        run.world.clock.advance(turnMs);
+        if (++requests % 3 === 0) change(run);
+        return requests === 3 * times;
+      });
+    }
+
+    function halfCopied(): OnlineRun {
+      const run = new OnlineRun(table(1_600), DROP);
+      run.finish(() => Number(run.answer.done) > 800);
+      return run;
+    }
+
+    it('fails once, leaves the table as it was, and ends when the changes do', () => {
+      const run = halfCopied();
+      expect(interrupted(run, 100, TURN_MS)).toBe('MIGRATION_STUCK');
+      expect(run.answer.message).toMatch(
+        /^2: .* no further for 30\d s\. The leader or the schema has changed 4\d times .*: quorate migrate repair 2$/,
+      );
+      run.wait(ABANDONED_MS);
+      expect(run.leftovers).toEqual([]);
+      expect(run.cluster.look("select count(*) from pragma_table_info('t')")).toBe(4);
+      expect(run.step()).toBe('MIGRATION_STUCK');
+      run.repair();
+      expect(run.finish()).toBe('applied');
+    });
+
+    it.each([
+      ['many within a minute', 50, 300],
+      ['a few in ten minutes', 19, 10_000],
+    ])('ends after %s', (_, times, turnMs) => {
+      const run = halfCopied();
+      expect(interrupted(run, times, turnMs)).toBe('copying');
+      expect(run.finish()).toBe('applied');
+    });
+  });
+
   describe('that writers outrun', () => {
     const EVERY_PAGE = 'update t set a = a + 1 where id % 4 = 0';
 
@@ -106,8 +159,7 @@ describe('an online migration (ML5)', () => {
       run.wait(ABANDONED_MS);
       expect(run.leftovers).toEqual([]);
       expect(run.cluster.look("select count(*) from pragma_table_info('t')")).toBe(4);
-      run.world.unlead();
-      run.world.lead();
+      changeLeader(run);
       expect(run.step()).toBe('MIGRATION_STUCK');
       expect(run.answer.message).toContain('rows a second');
       run.stallMs = 4_000;

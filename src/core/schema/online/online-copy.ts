@@ -6,7 +6,9 @@ import type {
   MigrationStage,
 } from '../../../common/migration-rules/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
-import { Outrun, type Pace, RAISE_STALL_MS, type Race } from '../migration/pace.ts';
+import type { GivenUp } from '../migration/given-up.ts';
+import { outrun, type Pace, RAISE_STALL_MS, type Race } from '../migration/pace.ts';
+import type { CopyPosition } from '../migration/setbacks.ts';
 import { BatchBudget, type BatchSize, FIRST_ROWS } from './batch-budget.ts';
 import { Comparison } from './comparison.ts';
 import type { Shadow } from './shadow.ts';
@@ -34,11 +36,7 @@ export interface CopyStep {
   readonly compared: ComparisonResult | undefined;
 }
 
-export interface CopyProgress extends MigrationProgress {
-  /** Grows through all phases, whereas `done` stands still in some, and begins again in others. */
-  readonly reached: number;
-  /** True once all was copied and compared. Later writes may still be missing. */
-  readonly isReady: boolean;
+export interface CopyProgress extends MigrationProgress, CopyPosition {
   /** True if the shadows are ready and lack nothing now. */
   readonly maySwitch: boolean;
   readonly compare?: ComparisonQuery | undefined;
@@ -75,7 +73,7 @@ export class OnlineCopy {
 
   /**
    * Does one batch, in an open write transaction. If that does not commit, this object must not be used again. Throws
-   * Outrun.
+   * GivenUp.
    */
   step(sql: InternalSql, step: CopyStep): CopyProgress {
     const { by, clock, size, limitPages, pace } = step;
@@ -116,7 +114,8 @@ export class OnlineCopy {
     const progress = this.#progress(backlogs, step.done);
     this.#last = { by, at: clock.now(), progress };
     const maySwitch = isReady && hasCaughtUp;
-    return { ...progress, reached: this.#reached(), isReady, maySwitch, compare };
+    const isFirstBatch = last === undefined;
+    return { ...progress, reached: this.#reached(), isReady, isFirstBatch, maySwitch, compare };
   }
 
   /** Number of rows that this object has found to be copied. */
@@ -141,9 +140,9 @@ export class OnlineCopy {
   }
 
   /** `race` counts leaves. `canGrow` is false if `transactionBytes` limits the batches, and not their time. */
-  #outrun(name: string, { ms, done, added }: Race, canGrow: boolean): Outrun {
+  #outrun(name: string, { ms, done, added }: Race, canGrow: boolean): GivenUp {
     const rows = this.#tables[this.#table].rowsPerLeaf;
-    return new Outrun(name, {
+    return outrun(name, {
       tables: this.#tables.map(({ shadow }) => shadow.plan.old.name),
       race: { ms, done: done * rows, added: added * rows },
       remedies: canGrow ? [RAISE_STALL_MS] : [],

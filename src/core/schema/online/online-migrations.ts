@@ -80,7 +80,7 @@ export class OnlineMigrations {
   /**
    * Does the next short piece of a migration's work. Returns undefined if the migration cannot run online. `growth` is
    * the number of pages by which the database may grow. `done` is the recorded number of copied rows. Call `forget` if
-   * the transaction does not commit. Throws MIGRATION_FAILED and Outrun.
+   * the transaction does not commit. Throws MIGRATION_FAILED and GivenUp.
    */
   step(
     sql: InternalSql,
@@ -124,7 +124,7 @@ export class OnlineMigrations {
     }
   }
 
-  /** Does the next transaction of a backfill, and returns the answer to the client. Throws the errors of its batches, and Outrun. */
+  /** Does the next transaction of a backfill, and returns the answer to the client. Throws the errors of its batches, and GivenUp. */
   backfill(context: MigrationContext, request: SchemaRequest<'batch'>): object {
     const key = JSON.stringify([request.namespace, request.name]);
     const backfill = this.#backfills.get(key) ?? new PacedBackfill(this.#clock);

@@ -39,9 +39,9 @@ import type { LockOut } from '../../../schema/index.ts';
 import {
   applyScript,
   findOlderClient,
+  GivenUp,
   judgeWithoutRows,
   type MigrationContext,
-  Outrun,
   type PreparedWork,
   prepare,
   type Release,
@@ -390,9 +390,9 @@ export function noteFailure(
       SchemaStore.touch(store.sql);
     });
   }
-  if (error instanceof Outrun) {
+  if (error instanceof GivenUp) {
     note(work, claim, (store, entry) => {
-      store.job(entry).outrun(error.why);
+      store.job(entry).givenUp(error.why);
       recordFailure(store, entry, { reason: error.why, isLate: false }, state.clock.wallMs());
     });
   }

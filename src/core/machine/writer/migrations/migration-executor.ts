@@ -12,10 +12,10 @@ import type { InternalSql } from '../../../engine/index.ts';
 import {
   baseline,
   control,
+  GivenUp,
   inheritOlderReleases,
   leave,
   NeedsActions,
-  Outrun,
   programUpTo,
   pruneRegistrations,
   register,
@@ -113,7 +113,7 @@ export class MigrationExecutor {
     } catch (error) {
       if (!isAttempt) return state.fail(job, explain(job, connection, state, error));
       const reason = reasonOf(work, request, error);
-      if (MIGRATION_FAILURES.has(reason.code) || error instanceof Outrun)
+      if (MIGRATION_FAILURES.has(reason.code) || error instanceof GivenUp)
         logFailure(work, request.name, reason.message);
       if (op !== 'begin') noteFailure(work, request, error, reason, op === 'batch');
       return state.fail(job, reason);
@@ -347,7 +347,7 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
         logFailure(work, failing, text);
       }
       for (const large of online.flatMap((each) => program.entry(each) ?? [])) {
-        if (!store.job(large).isOnline && !store.named(large.name)) store.job(large).putOnline();
+        if (!store.job(large).isOnline && !store.named(large.name)) store.job(large).beginOnline();
       }
       return { noted: true };
     }

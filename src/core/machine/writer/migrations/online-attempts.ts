@@ -86,7 +86,7 @@ function advanceOrPause(work: SchemaWork, request: Request): object | undefined 
 function advance(work: SchemaWork, request: Request): object | undefined {
   const progress = copySome(work, request);
   if (progress === undefined) return undefined;
-  const { maySwitch, reached: _, ...told } = progress;
+  const { maySwitch, reached: _, isFirstBatch: __, ...told } = progress;
   if (!maySwitch) return { ...COPYING, ...told };
   // This request has the write lock until it ends, so the shadows still lack nothing.
   const answer = migrate(work, request, onlineOf(work).prepared(request));
@@ -117,7 +117,7 @@ function copySome(work: SchemaWork, request: Request) {
       store.job(entry).progress.done,
     );
     if (progress === undefined) store.job(entry).forgetOnline();
-    else store.job(entry).putOnline(progress);
+    else store.job(entry).putOnline(progress, state.clock.wallMs());
     return progress;
   };
   try {
@@ -145,7 +145,7 @@ function migrateAtOnce(work: SchemaWork, request: Request): object {
       )
         return false;
       job.cancelled();
-      job.putOnline();
+      job.beginOnline();
       return true;
     });
     if (isOnline) return COPYING;
