@@ -26,8 +26,11 @@ export interface WorkCursor {
   readonly rows: RowMode;
   /** SQL from the current statement on, used to guess its kind; undefined = no statement is left. */
   readonly sql: string | undefined;
-  /** Compiles the current statement; undefined = only white space and comments are left. */
-  prepare(connection: Connection): Statement | undefined;
+  /**
+   * Compiles the current statement; undefined = only white space and comments are left. `quotes` overrides how the
+   * request reads double quotes.
+   */
+  prepare(connection: Connection, quotes?: DoubleQuotes): Statement | undefined;
   bind(statement: Statement): void;
   /** Whether the current statement's parameters come with counters. */
   hasCounters(): boolean;
@@ -59,9 +62,8 @@ export class TextCursor implements WorkCursor {
     this.#parameters = parameters;
   }
 
-  prepare(connection: Connection): Statement | undefined {
+  prepare(connection: Connection, quotes = quotesOf(this.#format)): Statement | undefined {
     const { sql = '' } = this;
-    const quotes = quotesOf(this.#format);
     // The statement cache is keyed by a request's complete SQL, so later statements of a script bypass the cache.
     this.#statement =
       this.#text === undefined
@@ -137,9 +139,9 @@ export class BatchCursor implements WorkCursor {
     return this.#runs[this.#run]?.sql;
   }
 
-  prepare(connection: Connection): Statement | undefined {
+  prepare(connection: Connection, quotes?: DoubleQuotes): Statement | undefined {
     const { sql } = this.#runs[this.#run];
-    return withoutTail(connection.prepare(sql), sql);
+    return withoutTail(connection.prepare(sql, quotes), sql);
   }
 
   bind(statement: Statement): void {

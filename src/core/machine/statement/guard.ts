@@ -199,7 +199,7 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
    */
   prepare(request: SqlJob, connection: Connection): Statement | undefined {
     return this.run(request, () => {
-      const statement = request.cursor?.prepare(connection);
+      const statement = request.cursor?.prepare(connection, request.session.migration?.quotes);
       if (statement?.usesCounters) request.checkCounters(statement);
       return statement;
     });

@@ -14,7 +14,7 @@ import {
   schemaScript,
 } from '../../../common/migration-rules/index.ts';
 import { firstKeyword, type Rename, splitStatements } from '../../../common/sql/index.ts';
-import type { Connection, InternalSql } from '../../engine/index.ts';
+import type { Connection, DoubleQuotes, InternalSql } from '../../engine/index.ts';
 import { type BatchReport, type RangeChange, runBackfill, runStep } from './backfill.ts';
 import { type Catalog, type ForeignKey, readCatalog } from './catalog.ts';
 import { EmptiedColumns } from './checks/emptied-columns.ts';
@@ -45,6 +45,7 @@ import {
   type SchemaStep,
   stepBetween,
 } from './judgement/schema-steps.ts';
+import { LenientFunction } from './lenient-function.ts';
 import { putRow } from './put-row.ts';
 import { runScript, type ScriptCursor } from './run-script.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
@@ -125,8 +126,8 @@ export function prepare(
  */
 export function applyScript(context: MigrationContext, script: SchemaScript): MigrationReport {
   const transaction = new SchemaTransaction(context, script);
-  const { change: line, lenient } = context.request;
-  const quotes = lenient ? 'names-and-texts' : undefined;
+  const { change: line } = context.request;
+  const { quotes } = transaction;
   const ending = changeOfStep(context, 'drop');
   if (line !== undefined) beginChange(context, line);
   else if (ending !== undefined) finishChange(context.store.sql, ending);
@@ -166,7 +167,10 @@ export function applyBatch(
 /** One migration inside its write transaction: the checks before and after its statements, and its record. */
 export class SchemaTransaction {
   readonly context: MigrationContext;
+  /** How the migration's statements read double quotes; undefined = as any other statement does. */
+  readonly quotes: DoubleQuotes | undefined;
   readonly #script: SchemaScript | undefined;
+  readonly #lenientFunction: LenientFunction | undefined;
   /** The statements with which a function has changed the schema so far. */
   readonly #ddl: string[] = [];
   /** The migrations that this one must not undo. */
@@ -187,7 +191,9 @@ export class SchemaTransaction {
   constructor(context: MigrationContext, script: SchemaScript | undefined) {
     const { store, request } = context;
     this.context = context;
+    this.quotes = request.lenient ? 'names-and-texts' : undefined;
     this.#script = script;
+    if (request.lenient && !script) this.#lenientFunction = new LenientFunction(store.sql);
     // The last step of a column change works on the schema that it finds.
     const mayUndo = changeOfStep(context, 'drop') === undefined;
     this.#overtaking = mayUndo ? appliedFirst(context, request.overtakenBy) : [];
@@ -247,6 +253,7 @@ export class SchemaTransaction {
 
   /** Call this before each statement of the migration's function. */
   prepareFor(statement: string): void {
+    this.#lenientFunction?.prepareFor(statement);
     this.#tracker.prepareFor(statement);
     this.#movedRowids?.prepareFor(statement);
     this.#emptiedIndexes?.prepareFor(statement);
@@ -278,6 +285,7 @@ export class SchemaTransaction {
     const finishedMs = clock.wallMs();
     const isDefining = this.#script?.definesSchema !== false;
     const compatibility = this.#compatibility;
+    this.#lenientFunction?.checkLastStatement();
     if (this.#script === undefined) this.#tracker.prepareFor();
     const { tableNames } = this.#tracker;
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
@@ -297,7 +305,9 @@ export class SchemaTransaction {
     );
     this.context.onSchemas?.(this.#before, after, this.#lostColumns, this.#tracker);
     this.context.onEffects?.(this.#tracker, cautions);
-    compatibility.attempt(() => this.#checkSafety(after, tableNames));
+    compatibility.attempt(() =>
+      this.#checkSafety(after, tableNames, this.#lenientFunction?.reduced),
+    );
     this.#movedRowids?.check();
     this.#emptiedIndexes?.check(after);
     if (entry.kind === 'expand') this.#keepCounters(after, tableNames);

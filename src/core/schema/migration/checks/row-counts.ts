@@ -9,7 +9,8 @@ import { affectedNames } from './affected-tables.ts';
 /**
  * Guards against lost rows. Counts the rows of tables that SQL with the words `names` can change, except those in
  * `mayLoseRows` ('*' = all). `names` undefined = a code migration, which can change any table. No `keys` = a backfill,
- * which cannot turn foreign keys off. The returned function counts again, and throws ROWCOUNT_TRIPWIRE.
+ * which cannot turn foreign keys off. The returned function counts again, except in the tables `excused`, and throws
+ * ROWCOUNT_TRIPWIRE.
  */
 export function watchRowCounts(
   sql: InternalSql,
@@ -17,7 +18,7 @@ export function watchRowCounts(
   names: ReadonlySet<string> | undefined,
   mayLoseRows: readonly string[],
   keys?: { readonly mayCascade: boolean },
-): (after: Catalog, tableNames?: NewNames) => void {
+): (after: Catalog, tableNames?: NewNames, excused?: ReadonlySet<string>) => void {
   const counts = (
     names === undefined
       ? [...before.userTables.values()]
@@ -30,8 +31,9 @@ export function watchRowCounts(
     before.foreignKeys.some(({ child, onDelete }) => child === name && onDelete === 'CASCADE')
       ? '; to keep rows that ON DELETE CASCADE deletes, put PRAGMA foreign_keys = OFF before the statement'
       : '';
-  return (after, tableNames) => {
+  return (after, tableNames, excused) => {
     for (const [table, count] of counts) {
+      if (excused?.has(table.name)) continue;
       const found = tableAfter(table, after, tableNames);
       const left = found === undefined ? 0 : countRows(sql, found);
       if (left === undefined || left >= count) continue;

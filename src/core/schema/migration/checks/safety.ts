@@ -34,14 +34,14 @@ export function watchSafety(
   script: SchemaScript | undefined,
   { mayLoseRows, lenient }: KeyOptions,
   keys: ForeignKeyRule,
-): (after: Catalog, tableNames: NewNames) => void {
+): (after: Catalog, tableNames: NewNames, excused?: ReadonlySet<string>) => void {
   const words = script && writingWords(script);
   const checkRows = watchRowCounts(sql, before, words, mayLoseRows, keys);
   // SQLite lets a file break a view that only the next one drops.
   const checksObjects = script?.definesSchema !== false && !lenient;
   const brokenBefore = checksObjects ? brokenObjects(sql, before, false) : undefined;
-  return (after, tableNames) => {
-    checkRows(after, tableNames);
+  return (after, tableNames, excused) => {
+    checkRows(after, tableNames, excused);
     keys.check(after, tableNames);
     if (brokenBefore === undefined) return;
     for (const [name, reason] of brokenObjects(sql, after, false)) {
