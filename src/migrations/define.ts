@@ -91,6 +91,8 @@ interface Variant {
   readonly recorded?: ReadonlyMap<string, Recorded> | undefined;
   /** Names of the renames that the database has applied, or begun, in three steps. */
   readonly threeSteps?: ReadonlySet<string> | undefined;
+  /** Names of the index files (`StepOrigin.isIndexFile`) that the database has recorded. The others are left out. */
+  readonly indexFiles?: ReadonlySet<string> | undefined;
   /** The one of `base.formerly` that the database's history has. */
   readonly formerBase?: HistoryEnd | undefined;
   /** Names of the numbered migrations that the database has applied, if their order is not the declared one. */
@@ -119,13 +121,15 @@ export class Migrations {
   constructor(options: MigrationsOptions, variant: Variant = {}) {
     const { namespace = 'app', servesFrom } = options;
     const base = options.base && { ...options.base, ...variant.formerBase };
-    const { recorded, order } = variant;
-    const listed = withThreeSteps(options.entries, variant.threeSteps ?? new Set());
+    const { recorded, order, indexFiles } = variant;
+    const kept = options.entries.filter((each) => !isIndexFile(each) || indexFiles?.has(each.name));
+    const listed = withThreeSteps(kept, variant.threeSteps ?? new Set());
     const isNumbered = (entry: Step | NodeTask): boolean =>
       entry.step !== 'task' && (recorded?.get(entry.name) ?? entry).kind !== 'contract';
     const declared = order === undefined ? listed : inOrder(listed, order, isNumbered);
+    // An index file does nothing, so its place among the others does not matter.
     const [before, now] = [listed, declared].map((all) =>
-      all.filter(isNumbered).map(({ name }) => name),
+      all.filter((entry) => isNumbered(entry) && !isIndexFile(entry)).map(({ name }) => name),
     );
     this.swaps = order === undefined ? [] : swapsBetween(before, now);
     const resolve = nameResolver(declared);
@@ -254,8 +258,23 @@ export class Migrations {
    * @internal
    */
   asRecorded(history: readonly RecordedMigration[]): Migrations {
-    const list = this.#withMovedFiles(history).#withFormerRenames(history).#withRecorded(history);
-    return list.#withOrder(history);
+    const list = this.withIndexFiles(history).#withMovedFiles(history);
+    return list.#withFormerRenames(history).#withRecorded(history).#withOrder(history);
+  }
+
+  /**
+   * Returns this list with those of its index files that `history` has.
+   * @internal
+   */
+  withIndexFiles(history: readonly { readonly name: string }[]): Migrations {
+    const { indexFiles: known = new Set<string>() } = this.#variant;
+    const found = this.#options.entries
+      .filter(isIndexFile)
+      .map(({ name }) => name)
+      .filter((name) => !known.has(name) && history.some((row) => row.name === name));
+    if (found.length === 0) return this;
+    const indexFiles = new Set([...known, ...found]);
+    return new Migrations(this.#options, { ...this.#variant, indexFiles });
   }
 
   /**
@@ -278,7 +297,7 @@ export class Migrations {
    * @internal
    */
   inOrderOf(history: readonly RecordedMigration[]): Migrations {
-    return this.#withMovedFiles(history).#withOrder(history);
+    return this.withIndexFiles(history).#withMovedFiles(history).#withOrder(history);
   }
 
   #withOrder(history: readonly RecordedMigration[]): Migrations {
@@ -352,8 +371,9 @@ export class Migrations {
       const { kind = 'contract' } = recorded.get(row.name) ?? {};
       if (row.version === 0 && kind !== 'contract') continue;
       const own = checksumOf(step);
-      const checksum = own === row.checksum || !isSameText(step, row) ? own : row.checksum;
-      recorded.set(row.name, { kind: row.kind, checksum });
+      // An index file changes with each new migration.
+      const isSame = own === row.checksum || isIndexFile(step) || isSameText(step, row);
+      recorded.set(row.name, { kind: row.kind, checksum: isSame ? row.checksum : own });
     }
     const same = history.every(({ name }) => {
       const [now, then] = [this.program.entry(name), recorded.get(name)];
@@ -379,6 +399,10 @@ function historyEnd(program: Program, lastName: string): HistoryEnd {
     chain,
     contracts: { ...base?.contracts, ...Object.fromEntries(own) },
   };
+}
+
+function isIndexFile(entry: Step | NodeTask): boolean {
+  return entry.step === 'code' && entry.origin?.isIndexFile === true;
 }
 
 /** Returns a migration without `after`, which may name one that is not in the first part of the list. */

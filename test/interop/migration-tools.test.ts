@@ -81,3 +81,15 @@ test
   },
   LIMIT_MS,
 );
+
+test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
+  "TypeORM's generated and hand-written files run as they are, and end as on plain SQLite",
+  async () => {
+    const node = [join(checkout, '.ci/node'), '24', 'node', '--no-warnings'];
+    const program = join(root, 'typeorm-folders.mjs');
+    const { code, output } = await runCommand([...node, program], INSTALLING);
+    expect(code, output).toBe(0);
+    expect(output).toContain('kept');
+  },
+  LIMIT_MS,
+);

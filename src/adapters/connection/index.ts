@@ -22,6 +22,7 @@ export {
   repeating,
 } from './failover.ts';
 export { claimWrites, MARKER_TABLE, writeWithToken } from './marker.ts';
+export { requireMethods } from './required-methods.ts';
 export { executeScript, runScript } from './script.ts';
 export { requireWatchedSequelize } from './sequelize.ts';
 export { isDatabase, ObjectsLostError } from './session-state.ts';

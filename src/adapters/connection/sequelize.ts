@@ -1,10 +1,17 @@
 import { QuorateError } from '../../common/base/index.ts';
+import { requireMethods } from './required-methods.ts';
 import { isWatched, watchFailures } from './sequelize-failures.ts';
 import type { Model, Sequelize } from './sequelize-types.ts';
 
 /** Makes a Sequelize 6 fit for retries and concurrent transactions. Leaves any other ORM alone. */
 export function adaptSequelize(orm: object): void {
   if (!isSequelize6(orm)) return;
+  requireMethods("Sequelize's dialect", orm.dialect, ['Query']);
+  requireMethods("Sequelize's QueryInterface", orm.getQueryInterface(), [
+    'startTransaction',
+    'rollbackTransaction',
+  ]);
+  requireMethods("Sequelize's ConnectionManager", orm.connectionManager, ['releaseConnection']);
   watchFailures(orm);
   leaveHiddenRowidsUnread(orm);
 }

@@ -1,8 +1,10 @@
 import { warnOfAdapter } from '../../client/index.ts';
-import { isDate, shareClass } from '../../common/base/index.ts';
+import { shareClass } from '../../common/base/index.ts';
+import { typeormValue } from '../../common/sql/index.ts';
 import {
   AdapterConnection,
   type ConnectionSettings,
+  isDatabase,
   spreadParameters,
 } from '../connection/index.ts';
 import type { ExpoDatabase, ExpoResult, ExpoStatement } from './expo-types.ts';
@@ -10,6 +12,9 @@ import { executeWithIds } from './inserted-ids.ts';
 
 const NOT_ISOLATED =
   'this DataSource runs all its transactions on one connection, so if two overlap, the writes of a failed one can be committed. Pass it to isolateTransactions of quorate/typeorm. With @nestjs/typeorm, do that in dataSourceFactory (docs/integrations/typeorm.md#nestjs)';
+
+/** The only statement of `DataSource.initialize()`. It sets what a new connection has anyway. */
+const KEYS_ON = 'PRAGMA foreign_keys = ON';
 
 /** What the connections of one `DataSource` share. */
 interface Source {
@@ -52,6 +57,10 @@ export class ExpoConnection implements ExpoDatabase {
   }
 
   async runAsync(sql: string): Promise<void> {
+    const { database } = this.#settings;
+    // A waiting instance must finish its start and answer health checks, or the older ones are never stopped.
+    const isWaiting = isDatabase(database) && database.schema?.readiness.state === 'waiting';
+    if (isWaiting && sql === KEYS_ON && this.#connection.isPlain) return;
     await this.#execute(sql);
   }
 
@@ -91,7 +100,7 @@ export class ExpoConnection implements ExpoDatabase {
       return connection;
     };
     try {
-      const stored = spreadParameters(sql, values).map(storedValue);
+      const stored = spreadParameters(sql, values).map(typeormValue);
       const { rowsAffected: changes, rows, ids } = await executeWithIds(admitted, sql, stored);
       this.#hooks?.succeeded(sql);
       if (this.#hooks === undefined && connection.inTransaction) this.#warnOfSharing();
@@ -106,12 +115,3 @@ export class ExpoConnection implements ExpoDatabase {
   }
 }
 shareClass(ExpoConnection, 'ExpoConnection');
-
-/**
- * Writes a `Date` as TypeORM stores it in entities, `2026-12-20 09:00:00.000`, so that the two can be compared. TypeORM
- * passes it on unconverted from `query()` and from lists such as `IN (:...dates)`. The client refuses an invalid one.
- */
-function storedValue(value: unknown): unknown {
-  if (!isDate(value) || Number.isNaN(value.getTime())) return value;
-  return value.toISOString().replace('T', ' ').replace('Z', '');
-}

@@ -1,5 +1,6 @@
 import { watchMethod } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
+import { requireMethods } from '../connection/index.ts';
 import {
   EntityKeys,
   type EventSource,
@@ -50,6 +51,11 @@ const runners = new WeakMap<
 export function isolateTransactions<T extends { readonly driver: object }>(source: T): T {
   const driver = source.driver as Driver;
   if (driver.isIsolated) return source;
+  const { manager, relationLoader } = source as T & Managers & RelationSource;
+  requireMethods("TypeORM's DataSource", source, ['createEntityManager']);
+  requireMethods("TypeORM's driver", driver, ['createQueryRunner', 'createGeneratedMap']);
+  requireMethods("TypeORM's EntityManager", manager, ['merge', 'transaction']);
+  requireMethods("TypeORM's RelationLoader", relationLoader, ['load']);
   driver.isIsolated = true;
   const createQueryRunner = driver.createQueryRunner.bind(driver);
   driver.createQueryRunner = () => {
@@ -63,6 +69,17 @@ export function isolateTransactions<T extends { readonly driver: object }>(sourc
 }
 
 function isolated(runner: QueryRunner, driver: Driver): QueryRunner {
+  requireMethods("TypeORM's QueryRunner", runner, [
+    'connect',
+    'release',
+    'startTransaction',
+    'commitTransaction',
+    'rollbackTransaction',
+  ]);
+  requireMethods("TypeORM's Broadcaster", runner.broadcaster, [
+    'broadcastBeforeInsertEvent',
+    'broadcastBeforeRemoveEvent',
+  ]);
   const guard = new RollbackGuard(runner);
   const keys = new EntityKeys(runner, guard);
   runners.set(runner, { guard, keys });

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { typeormDriver } from '../../../dist/adapters/typeorm/index.js';
-import type { QuorateNode } from '../../../dist/index.js';
+import { isolateTransactions, typeormDriver } from '../../../dist/adapters/typeorm/index.js';
+import { connect, defineMigrations, type QuorateNode, sqlMigration } from '../../../dist/index.js';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
 
 let node: QuorateNode;
@@ -132,4 +132,33 @@ test('a DataSource without isolation gets one warning, at its first transaction'
     expect.stringContaining('isolateTransactions'),
   ]);
   warn.mockRestore();
+});
+
+test('a DataSource is initialized while its migration waits for an older instance', async () => {
+  const entries = [sqlMigration('1', 'create table a (x)'), sqlMigration('2', 'drop table a')];
+  const release = (count: number) => {
+    const migrations = defineMigrations({ entries: entries.slice(0, count) });
+    return connect({
+      servers: [node.address],
+      database: 'waiting',
+      schema: { migrations },
+      log() {},
+    });
+  };
+  const older = release(1);
+  await older.schema?.ready();
+  const database = release(2);
+  await expect.poll(() => database.schema?.readiness.state, { timeout: 20_000 }).toBe('waiting');
+  const driver = await typeormDriver({ database }).openDatabaseAsync();
+  await driver.runAsync('PRAGMA foreign_keys = ON');
+  await older.close();
+  await database.schema?.ready();
+  const result = await (await driver.prepareAsync('PRAGMA foreign_keys')).executeAsync();
+  expect(await result.getAllAsync()).toEqual([{ foreign_keys: 1 }]);
+  await database.close();
+});
+
+test('a version that lacks a replaced method is told which', () => {
+  const source = { createEntityManager() {}, driver: { createQueryRunner() {} } };
+  expect(() => isolateTransactions(source)).toThrow("createGeneratedMap of TypeORM's driver");
 });

@@ -2,6 +2,7 @@ import nodeModule from 'node:module';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { codeOf, messageOf, type QuorateError } from '../../common/base/index.ts';
+import { importGeneratedTypeScript, mayBeGeneratedTypeScript } from './generated-typescript.ts';
 
 /**
  * Imports a JavaScript module and returns its exports. `refused` creates the error to throw on failure. If this Node.js
@@ -27,10 +28,23 @@ export async function importModule(
   }
 }
 
+/** Returns the exports of the package `name` that the module at `path` would load; undefined if it is not installed. */
+export function installedPackage(path: string, name: string): unknown {
+  const require = nodeModule.createRequire(path);
+  try {
+    require.resolve(name);
+  } catch (error) {
+    if (codeOf(error) === 'MODULE_NOT_FOUND') return undefined;
+    throw error;
+  }
+  return require(name);
+}
+
 async function load(path: string): Promise<Readonly<Record<string, unknown>>> {
   try {
     return await import(pathToFileURL(path).href);
   } catch (error) {
+    if (mayBeGeneratedTypeScript(path, error)) return await importGeneratedTypeScript(path);
     if (!codeOf(error).startsWith('ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING')) throw error;
     return requireInJest(path);
   }

@@ -28,5 +28,6 @@ export * from './template.ts';
 export * from './text-key-calls.ts';
 export * from './timestamp.ts';
 export * from './tokenizer.ts';
+export * from './typeorm-value.ts';
 export * from './vector-definitions.ts';
 export * from './words.ts';

@@ -14,10 +14,37 @@ export interface MigrationClass {
 export interface ClassFile {
   readonly name: string;
   readonly classes: readonly MigrationClass[];
+  /** The same, together with the classes in exported arrays, such as one for TypeORM's option `migrations`. */
+  readonly listed: readonly MigrationClass[];
 }
 
 export function isMigrationClass(value: unknown): value is MigrationClass {
   return typeof value === 'function' && typeof value.prototype?.up === 'function';
+}
+
+/** Whether a class has the timestamp in its name without which TypeORM does not run it. */
+export function isTypeormClass(type: MigrationClass): boolean {
+  return timestampOf(type) !== undefined;
+}
+
+/**
+ * Returns the files that only export TypeORM classes of other files again. TypeORM runs each class once. Of the files
+ * that export a class, the one with the fewest classes keeps it, and `index` comes last among equals.
+ */
+export function indexFilesAmong<F extends ClassFile>(files: readonly F[]): ReadonlySet<F> {
+  const isNamedIndex = ({ name }: F): number => Number(name === 'index');
+  const narrowestFirst = files.toSorted(
+    (a, b) => a.listed.length - b.listed.length || isNamedIndex(a) - isNamedIndex(b),
+  );
+  const exported = new Set<MigrationClass>();
+  const found = new Set<F>();
+  for (const file of narrowestFirst) {
+    const { classes, listed } = file;
+    if (listed.length > 0 && listed.every((each) => exported.has(each) && isTypeormClass(each)))
+      found.add(file);
+    for (const each of classes) exported.add(each);
+  }
+  return found;
 }
 
 /** Returns for each of the files, which are in Quorate's order, what TypeORM would do differently. */
