@@ -399,7 +399,7 @@ const SURROUNDINGS = {
     files: MIGRATION,
     // Of two overlapping transactions, the one that fails leaves nothing behind.
     after: `import { NestFactory } from '@nestjs/core';
-      const app = await NestFactory.createApplicationContext(orm, { logger: false });
+      const app = await NestFactory.createApplicationContext(DatabaseModule, { logger: false });
       const source = app.get(DataSource);
       const write = (text: string) => source.transaction(async (manager) => {
         await manager.query('INSERT INTO note (text) VALUES (?)', [text]);
@@ -409,9 +409,9 @@ const SURROUNDINGS = {
       await Promise.allSettled([write('failed'), write('kept')]);
       const notes = JSON.stringify(await source.query('SELECT text FROM note'));
       if (notes !== '[{"text":"kept"}]') throw new Error(notes);
-      await app.close();
-      await (await openDatabase({ name: 'app', migrations: 'migrations' })).close();`,
+      await app.close();`,
   },
+  'typeorm-generate-migrations': { files: MIGRATION, after: 'await database.close();' },
   'typeorm-read-and-write': { files: projectOf('typeorm') },
   // Programs load these samples with `require`, and ask Knex for SQLite.
   'applications-directus': replacedClient('sqlite3', "{ connection: { filename: 'unused' } }"),
