@@ -3,6 +3,7 @@
  * the import of two types without the word `type`, `import` in a CommonJS package, and an index file whose imports lack
  * the extension `.ts`. Such a file is imported a second time, with hooks that allow these.
  */
+import { realpathSync } from 'node:fs';
 import nodeModule from 'node:module';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
@@ -41,12 +42,13 @@ export async function importGeneratedTypeScript(
   path: string,
 ): Promise<Readonly<Record<string, unknown>>> {
   // Node resolves symbolic links in the URLs of modules.
-  const { href } = pathToFileURL(nodeModule.createRequire(path).resolve(path));
-  marked.add(href);
+  const url = pathToFileURL(realpathSync(path));
+  marked.add(url.href);
+  url.search = MARK;
   const registerHooks: RegisterHooks = Reflect.get(nodeModule, 'registerHooks');
   const hooks = registerHooks({ resolve, load });
   try {
-    return await import(href + MARK);
+    return await import(url.href);
   } finally {
     hooks.deregister();
   }

@@ -30,14 +30,14 @@ export async function importModule(
 
 /** Returns the exports of the package `name` that the module at `path` would load; undefined if it is not installed. */
 export function installedPackage(path: string, name: string): unknown {
-  const require = nodeModule.createRequire(path);
+  const requireThere = nodeModule.createRequire(path);
   try {
-    require.resolve(name);
+    requireThere.resolve(name);
   } catch (error) {
     if (codeOf(error) === 'MODULE_NOT_FOUND') return undefined;
     throw error;
   }
-  return require(name);
+  return requireThere(name);
 }
 
 async function load(path: string): Promise<Readonly<Record<string, unknown>>> {
