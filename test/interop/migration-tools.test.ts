@@ -5,7 +5,11 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { IS_FULL_RUN } from '../support/full-run.ts';
 import { copyPackage } from '../support/launch/copy-package.js';
-import { INSTALLING, installPackages } from '../support/processes/packages.ts';
+import {
+  INSTALLING,
+  installPackages,
+  PRISMA_SCHEMA_ENGINE,
+} from '../support/processes/packages.ts';
 import { freePort, runCommand } from '../support/processes/processes.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
 import { interoperabilityRequired } from './peers.ts';
@@ -25,10 +29,9 @@ const MIGRATIONS_PER_HISTORY = 5;
 /** For a busy machine. A history needs less than a second of CPU. */
 const LIMIT_MS = 240_000 + 10_000 * Number(QUORATE_RUNS);
 const PACKAGE = {
+  ...PRISMA_SCHEMA_ENGINE,
   dependencies: {
-    '@prisma/adapter-better-sqlite3': '7.10.1',
-    '@prisma/schema-engine-wasm': '8.1.0-1.d1b3f377ca835d73fd50954a5e22128b9ebdd6b8',
-    'better-sqlite3': '13.2.0',
+    ...PRISMA_SCHEMA_ENGINE.dependencies,
     'drizzle-kit': '0.31.11',
     'drizzle-orm': '0.45.4',
     knex: '3.3.0',
@@ -37,8 +40,6 @@ const PACKAGE = {
     typeorm: '1.1.1',
     ws: '8.23.4',
   },
-  // Prisma's adapter asks for a version that would have to be compiled.
-  overrides: { 'better-sqlite3': '13.2.0' },
 };
 
 const root = directoryForFile('migration-tools');

@@ -10,3 +10,6 @@ export interface Sample {
 }
 
 export function samples(): Sample[];
+
+/** Returns the code of a page in one language. A path that ends in `#heading` selects the code below that heading. */
+export function blocks(link: string, language: string): string[];

@@ -104,7 +104,7 @@ const PROJECTS = {
   prisma: {
     'prisma/schema.prisma': blocks('docs/integrations/prisma.md', 'prisma')[0],
     'prisma.config.ts': blocks('docs/integrations/prisma.md#generate-the-client', 'ts')[0],
-    // `migrate diff` would write this file, with a program that Prisma fetches from its server.
+    // `migrate dev` would write this file, with a program that Prisma fetches from its server.
     'prisma/migrations/20261220090000_first/migration.sql': NOTES,
   },
   sequelize: MIGRATION,
@@ -394,6 +394,7 @@ const SURROUNDINGS = {
   'knex-read-and-write': { files: projectOf('knex') },
   'kysely-read-and-write': { files: projectOf('kysely') },
   'prisma-read-and-write': { files: projectOf('prisma'), command: ['prisma', 'generate'] },
+  'prisma-seed-the-database': { files: projectOf('prisma'), command: ['prisma', 'generate'] },
   'sequelize-read-and-write': { files: projectOf('sequelize') },
   'typeorm-nestjs': {
     files: MIGRATION,

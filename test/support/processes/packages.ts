@@ -23,6 +23,17 @@ export const PRISMA_OFFLINE = {
   CHECKPOINT_DISABLE: '1',
 };
 
+/** The part of a package.json that installs the WebAssembly build of Prisma's schema engine, with a driver. */
+export const PRISMA_SCHEMA_ENGINE = {
+  dependencies: {
+    '@prisma/adapter-better-sqlite3': '7.10.1',
+    '@prisma/schema-engine-wasm': '8.1.0-1.d1b3f377ca835d73fd50954a5e22128b9ebdd6b8',
+    'better-sqlite3': '13.2.0',
+  },
+  // Prisma's adapter asks for a version that would have to be compiled.
+  overrides: { 'better-sqlite3': '13.2.0' },
+};
+
 /** Runs `prisma generate` for a schema in a directory in which Prisma is installed. */
 export function generatePrismaClient(
   directory: string,
