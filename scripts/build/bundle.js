@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { compileFunction } from 'node:vm';
-import { gzipSync } from 'node:zlib';
+import { brotliCompressSync, constants, gzipSync } from 'node:zlib';
 import { rolldown } from 'rolldown';
 import { asCommonJs, asConstants, checkChunks, commonJsName } from './commonjs.js';
 import { gatherTypes } from './gather-types.js';
@@ -134,19 +134,34 @@ async function threadScript(file) {
   return asAscii(code);
 }
 
+/** Returns files as one Brotli stream, with the place of each in it. The highest quality would add seconds to a build. */
+function archiveOf(files) {
+  const params = { [constants.BROTLI_PARAM_QUALITY]: 9 };
+  const contents = files.map(([, content]) => Buffer.from(content));
+  const places = {};
+  let end = 0;
+  for (const [i, [name]] of files.entries()) {
+    places[name] = [end, end + contents[i].length];
+    end += contents[i].length;
+  }
+  const data = brotliCompressSync(Buffer.concat(contents), { params }).toString('base64');
+  return { places, data };
+}
+
 /** Writes the module with all files that a node loads at run time; see src/host/shipped-file.ts. */
 async function embedFiles(readerScript, pageFiles) {
   const wasm = fileURLToPath(import.meta.resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'));
-  const files = [
-    ['reader-thread.cjs', readerScript],
-    ['sqlite3.wasm', readFileSync(wasm)],
-    ...pageFiles.map(([name, bytes]) => [`../dashboard/page/${name}`, bytes]),
-  ];
+  const scripts = [['reader-thread.cjs', readerScript]];
   for (const [name, file] of Object.entries(THREADS)) {
-    files.push([`${name}.js`, await threadScript(file)]);
+    scripts.push([`${name}.js`, await threadScript(file)]);
   }
-  const encoded = files.map(([name, content]) => [name, gzipSync(content).toString('base64')]);
-  write(EMBEDDED, `module.exports = ${JSON.stringify(Object.fromEntries(encoded), null, 2)};\n`);
+  // Every thread contains the engine, which takes its space only once if they are compressed together.
+  const archives = [
+    scripts,
+    [['sqlite3.wasm', readFileSync(wasm)]],
+    pageFiles.map(([name, bytes]) => [`../dashboard/page/${name}`, bytes]),
+  ].map(archiveOf);
+  write(EMBEDDED, `module.exports = ${JSON.stringify(archives, null, 2)};\n`);
 }
 
 /** Adds the function that src/host/shipped-file.ts expects. Bundlers follow its `require`; Node runs it only if called. */

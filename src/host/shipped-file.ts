@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import nodeModule from 'node:module';
 import process from 'node:process';
 import { Worker, type WorkerOptions, workerData } from 'node:worker_threads';
-import { QuorateError } from '../common/base/index.ts';
+import { must, QuorateError } from '../common/base/index.ts';
 import { CODE_RANGE_MB, requireSpaceForThread, threadOptions } from '../common/platform/index.ts';
 
 type ThreadFile = 'consensus-thread.js' | 'sql-thread.js' | 'check-thread.js';
@@ -41,8 +41,13 @@ export function requireInstalled(name: Bundle): URL {
   );
 }
 
-/** The shipped files by name, each compressed with gzip and encoded as base64. */
-type EmbeddedFiles = Readonly<Partial<Record<ShippedFile, string>>>;
+/** Shipped files that were concatenated, compressed with Brotli and encoded as base64. */
+interface Archive {
+  readonly places: Readonly<Partial<Record<ShippedFile, readonly [start: number, end: number]>>>;
+  readonly data: string;
+}
+
+type EmbeddedFiles = readonly Archive[];
 
 /** Defined by scripts/build/bundle.js, in the code that applications load. */
 declare const loadEmbeddedFiles: (() => EmbeddedFiles) | undefined;
@@ -53,8 +58,8 @@ function embeddedFiles(): EmbeddedFiles | undefined {
 }
 
 function embedded(name: ShippedFile): Buffer {
-  const text = embeddedFiles()?.[name];
-  if (text === undefined) {
+  const archive = embeddedFiles()?.find(({ places }) => name in places);
+  if (archive === undefined) {
     throw new QuorateError(
       'SQLITE_MISSING',
       `${name} is missing; reinstall the package, or run "npm run build" in a checkout`,
@@ -62,7 +67,9 @@ function embedded(name: ShippedFile): Buffer {
   }
   // Loaded only here, since most nodes never need it.
   const zlib: typeof import('node:zlib') = nodeModule.createRequire(process.execPath)('node:zlib');
-  return zlib.gunzipSync(Buffer.from(text, 'base64'));
+  const contents = zlib.brotliDecompressSync(Buffer.from(archive.data, 'base64'));
+  // A copy, so that the other files can be freed.
+  return Buffer.from(contents.subarray(...must(archive.places[name])));
 }
 
 /** Returns the content of a file of the package. Throws QuorateError SQLITE_MISSING. */
