@@ -8,8 +8,7 @@ FROM node:24-slim AS build
 WORKDIR /quorate
 COPY . .
 RUN npm ci --ignore-scripts \
- && npm run build \
- && npm pack --ignore-scripts \
+ && npm pack \
  && npm install --global --omit=dev --prefix /installed ./quorate-*.tgz
 
 FROM node:24-slim

@@ -29,7 +29,7 @@ jobs:
       - run: .ci/step modules
       - run: .ci/step build
       - run: .ci/step package
-      - run: npm pack --ignore-scripts
+      - run: npm pack
       - uses: actions/upload-artifact@v7
         with:
           name: package

@@ -13,6 +13,7 @@ import { checkExecutables, EXECUTABLE_TOOLS } from './executable-check.js';
 import { checkJest, TEST_RUNNERS } from './jest-check.js';
 import { checkModuleSystems } from './module-check.js';
 import { LINTERS, lintPackage, RUNTIMES, runClients } from './package-lint.js';
+import { checkLinks, pack } from './packing.js';
 import { install, run as runProgram } from './run-program.js';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
@@ -124,8 +125,7 @@ function checkTypes() {
 }
 
 try {
-  const packing = ['pack', '--silent', '--ignore-scripts', '--json', '--pack-destination', project];
-  const [{ filename, files, size, unpackedSize }] = JSON.parse(runProgram('npm', packing, root));
+  const { filename, files, size, unpackedSize } = pack(root, project);
   const archive = join(project, filename);
   console.log(`packed: ${mebibytes(size)}, installed ${mebibytes(unpackedSize)}: ${shares(files)}`);
   writeFileSync(join(project, 'package.json'), '{"type":"module","private":true}');
@@ -142,6 +142,7 @@ try {
     'README.md',
   ])
     statSync(join(installed, path));
+  checkLinks(installed, files);
   if (!run('npx', ['quorate', '--help']).includes('usage: quorate'))
     throw new Error('npx quorate --help does not work');
   // This works only if the command line and the module use the same copy of the code.
