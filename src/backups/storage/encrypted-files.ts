@@ -48,11 +48,11 @@ export function encryptedBytes(
 ): Uint8Array<ArrayBuffer> {
   if (encryptionKey === undefined) return bytes;
   const cipher = new FileCipher();
-  const blocks = new Uint8Array(Math.ceil(bytes.length / BLOCK_BYTES) * BLOCK_BYTES);
-  blocks.set(bytes);
   const file = new Uint8Array(HEADER_BYTES + bytes.length + BLOCK_BYTES);
   file.set(cipher.sealedWith(parseFileKeys(encryptionKey)[0]));
-  file.set(Buffer.concat(cipher.encrypt(0, blocks)), HEADER_BYTES);
+  file.set(bytes, HEADER_BYTES);
+  const end = HEADER_BYTES + Math.ceil(bytes.length / BLOCK_BYTES) * BLOCK_BYTES;
+  cipher.encrypt(0, file.subarray(HEADER_BYTES, end));
   return file;
 }
 

@@ -108,9 +108,10 @@ function encrypted(file: TemporaryFile): TemporaryFile {
     },
     write: (offset, bytes) => {
       const isWhole = offset % BLOCK_BYTES === 0 && bytes.length % BLOCK_BYTES === 0;
-      const [at, blocks] = isWhole ? [offset, bytes] : around(offset, bytes.length);
+      const [at, blocks] = isWhole ? [offset, new Uint8Array(bytes)] : around(offset, bytes.length);
       if (!isWhole) blocks.set(bytes, offset - at);
-      file.write(at, Buffer.concat(cipher.encrypt(at, blocks)));
+      cipher.encrypt(at, blocks);
+      file.write(at, blocks);
       sizeBytes = Math.max(sizeBytes, offset + bytes.length);
     },
     truncate: (size) => {

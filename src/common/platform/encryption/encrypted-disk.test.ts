@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
@@ -74,6 +75,20 @@ describe('an encrypted file', () => {
       }),
       { numRuns: 300 },
     );
+  });
+
+  it('is read in pieces from any offset, up to its end', async () => {
+    const disk = new EncryptedDisk(new MemoryDisk(), parseFileKeys(OLD));
+    const content = randomBytes(3 * 2 ** 20 + 5);
+    await write(disk, 'f', content);
+    const file = await disk.open('f', 'read');
+    for (const offset of [0, 5, 15, 2 ** 20 + 1]) {
+      for (const length of [2 ** 20, 2 ** 20 + 1, 4 * 2 ** 20]) {
+        const target = new Uint8Array(length);
+        const got = target.subarray(0, await file.read(offset, target));
+        expect(Buffer.compare(got, content.subarray(offset, offset + length))).toBe(0);
+      }
+    }
   });
 });
 

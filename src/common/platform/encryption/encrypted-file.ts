@@ -6,6 +6,8 @@ import { BLOCK_BYTES, type FileCipher, HEADER_BYTES } from './file-cipher.ts';
  * the last block of the content.
  */
 const OVERHEAD_BYTES = HEADER_BYTES + BLOCK_BYTES;
+/** A long read is decrypted in pieces of this size, so that it needs no second buffer of its whole length. */
+const PIECE_BYTES = 512 * 1024;
 
 /** Length of the content of an encrypted file; 0 if a crash has left less than a header. */
 export function sizeOfContent(sizeBytes: number): number {
@@ -86,10 +88,21 @@ export class EncryptedFile implements DiskFile {
   }
 
   async #read(offset: number, target: Uint8Array): Promise<number> {
+    // A piece may begin and end inside a cipher block, and one more block is read after it.
+    const memory = new Uint8Array(Math.min(target.length, PIECE_BYTES) + 3 * BLOCK_BYTES);
+    for (let at = 0; at < target.length; at += PIECE_BYTES) {
+      const piece = target.subarray(at, at + PIECE_BYTES);
+      const count = await this.#readPiece(offset + at, piece, memory);
+      if (count < piece.length) return at + count;
+    }
+    return target.length;
+  }
+
+  async #readPiece(offset: number, target: Uint8Array, memory: Uint8Array): Promise<number> {
     const first = floor(offset);
     const end = ceil(offset + target.length);
     // Read one more cipher block than requested: a short read then shows that the file's content ends in this range.
-    const bytes = new Uint8Array(end + BLOCK_BYTES - first);
+    const bytes = memory.subarray(0, end + BLOCK_BYTES - first);
     const count = await this.#file.read(HEADER_BYTES + first, bytes);
     const contentEnd =
       count < bytes.length ? sizeOfContent(HEADER_BYTES + first + count) : offset + target.length;
@@ -105,25 +118,28 @@ export class EncryptedFile implements DiskFile {
     offset: number,
     chunks: readonly Uint8Array[],
   ): Promise<void> {
-    const text = Buffer.concat(chunks);
-    const end = offset + text.length;
+    const end = chunks.reduce((at, chunk) => at + chunk.length, offset);
     if (end === offset) return;
     const known = this.#known;
     this.#known = undefined;
     const first = floor(offset);
     const last = floor(end);
-    const bytes = new Uint8Array(ceil(end) - first);
+    const padded = new Uint8Array(end + BLOCK_BYTES - first);
+    const bytes = padded.subarray(0, ceil(end) - first);
     // A write may cover only part of its first and last cipher block, so read the rest of those to encrypt them whole.
     const before = offset === first ? undefined : await this.#block(first, known);
     const after = await this.#block(last, known);
     if (end !== last) bytes.set(after, last - first);
     if (before !== undefined) bytes.set(before.subarray(0, offset - first));
-    bytes.set(text, offset - first);
+    let at = offset - first;
+    for (const chunk of chunks) {
+      bytes.set(chunk, at);
+      at += chunk.length;
+    }
     const isEnd = last + after.length <= end;
     const tail = bytes.slice(last - first, isEnd ? end - first : undefined);
-    const encrypted = this.#cipher.encrypt(first, bytes);
-    if (isEnd) encrypted.push(new Uint8Array(end + BLOCK_BYTES - ceil(end)));
-    await this.#file[how](HEADER_BYTES + first, encrypted);
+    this.#cipher.encrypt(first, bytes);
+    await this.#file[how](HEADER_BYTES + first, [isEnd ? padded : bytes]);
     if (known !== undefined && end >= known.end) {
       this.#known = { sizeBytes: Math.max(known.sizeBytes, end), end, tail };
     }

@@ -21,7 +21,8 @@ test('any part of a file is encrypted as XTS does it in units of 16 KiB, whateve
   fc.assert(
     fc.property(offset, offset, (a, b) => {
       const [from, to] = [Math.min(a, b), Math.max(a, b)];
-      const part = Buffer.concat(cipher.encrypt(from, plain.subarray(from, to)));
+      const part = Buffer.from(plain.subarray(from, to));
+      cipher.encrypt(from, part);
       expect(part).toEqual(whole.subarray(from, to));
       cipher.decrypt(from, part);
       expect(part).toEqual(plain.subarray(from, to));

@@ -70,10 +70,10 @@ export class FileCipher {
     return Buffer.concat([MAGIC, utf8(id), wrapped]);
   }
 
-  /** Encrypts whole cipher blocks. `offset` is their position in the file's content. */
-  encrypt(offset: number, bytes: Uint8Array): Uint8Array[] {
-    const parts = units(offset, bytes, this.#unitBytes);
-    return parts.map(([at, unit]) => this.#run(createCipheriv, at, unit));
+  /** Encrypts whole cipher blocks in place. `offset` is their position in the file's content. */
+  encrypt(offset: number, bytes: Uint8Array): void {
+    for (const [at, unit] of units(offset, bytes, this.#unitBytes))
+      unit.set(this.#run(createCipheriv, at, unit));
   }
 
   /** Decrypts whole cipher blocks in place. `offset` is their position in the file's content. */
