@@ -16,6 +16,8 @@ COPY --from=build /installed /usr/local
 # The user "node" comes with the image.
 RUN mkdir /data /backups && chown node:node /data /backups
 USER node
+# Makes glibc return freed memory (docs/operate/capacity.md).
+ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=131072
 VOLUME /data
 EXPOSE 9001
 # Process 1 is the node itself, without a shell or npm around it: SIGTERM reaches it, and it hands its leadership over.

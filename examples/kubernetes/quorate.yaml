@@ -66,6 +66,9 @@ spec:
             - name: NAMESPACE
               valueFrom:
                 fieldRef: { fieldPath: metadata.namespace }
+            # These make glibc return freed memory (docs/operate/capacity.md). Keep them for an image of your own.
+            - { name: MALLOC_ARENA_MAX, value: '2' }
+            - { name: MALLOC_MMAP_THRESHOLD_, value: '131072' }
           envFrom:
             - secretRef: { name: quorate-backup }
           args:

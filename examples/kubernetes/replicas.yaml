@@ -26,6 +26,10 @@ spec:
       containers:
         - name: quorate
           image: quorate
+          env:
+            # These make glibc return freed memory (docs/operate/capacity.md). Keep them for an image of your own.
+            - { name: MALLOC_ARENA_MAX, value: '2' }
+            - { name: MALLOC_MMAP_THRESHOLD_, value: '131072' }
           args:
             - start
             - --replica

@@ -149,8 +149,8 @@ it('the pods of Kubernetes form a cluster with certificates and a replica, answe
       'metadata.namespace': 'default',
     };
     const variables = { ...env };
-    for (const { name, valueFrom } of container.env)
-      variables[name] = fields[valueFrom.fieldRef.fieldPath];
+    for (const { name, value, valueFrom } of container.env)
+      variables[name] = value ?? fields[valueFrom.fieldRef.fieldPath];
     const args = (container.args as string[]).map((arg) =>
       arg.replace(/\$\((\w+)\)/g, (_text, name) => variables[name]),
     );
