@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { blocks, samples } from '../../scripts/check/package/documented-samples.js';
+import { IS_FULL_RUN } from '../support/full-run.ts';
 import { DropInProject } from '../support/processes/drop-in-project.ts';
 import {
   INSTALLING,
@@ -73,7 +74,7 @@ describe.skipIf(installed.code !== 0 && !interoperabilityRequired)('the page abo
     await run(MIGRATE);
   });
 
-  test('seeded rows survive a later migration, for which Prisma rebuilds the table', async () => {
+  test.runIf(IS_FULL_RUN)('seeded rows survive a migration that rebuilds the table', async () => {
     await run(SEED);
     const added = 'text String\n  author String @default("nobody")';
     write('prisma/schema.prisma', SCHEMA.replace('text String', added));
