@@ -133,6 +133,18 @@ test('a class has the same checksum with and without a handle', async () => {
   expect(own.program.digest).toBe(handled.program.digest);
 });
 
+test('a class reads a blob as a Buffer', async () => {
+  const { deploy, list } = newTarget();
+  const text = `export class A1700000000100 {
+    async up(runner) {
+      const [{ data }] = await runner.query("select cast('hi' as blob) as data");
+      await runner.query('create table t as select ? as text', [data.toString()]);
+    }
+  }`;
+  expect(await deploy(await folder({ '1.mjs': text }))).toBe('applied');
+  expect(await list('select text from t')).toBe('hi');
+});
+
 test('without the package, other methods than query fail with the reason', async () => {
   const text = "export class A1700000000100 { up(runner) { return runner.hasTable('a'); } }";
   expect(await newTarget().deploy(await folder({ '1.mjs': text }))).toMatch(

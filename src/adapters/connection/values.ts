@@ -5,7 +5,7 @@ import {
   type InValue,
   type Row,
 } from '../../client/index.ts';
-import { isBytes, type Value } from '../../common/base/index.ts';
+import { blobAsBuffer, type Value } from '../../common/base/index.ts';
 
 /** Positional parameters, or named ones. */
 export type Parameters = readonly unknown[] | Readonly<Record<string, unknown>>;
@@ -83,15 +83,10 @@ export function plainRow(row: Iterable<Value>, columns: readonly string[]): unkn
   for (const value of row) {
     const name = columns[index++];
     // Assigning is much faster, but would call the setter of this name.
-    if (name === '__proto__') plain = { ...plain, [name]: plainValue(value) };
-    else plain[name] = plainValue(value);
+    if (name === '__proto__') plain = { ...plain, [name]: blobAsBuffer(value) };
+    else plain[name] = blobAsBuffer(value);
   }
   return plain;
-}
-
-function plainValue(value: Value): Value {
-  if (!isBytes(value)) return value;
-  return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
 }
 
 /** Returns the values of each row, in the order of the columns. */

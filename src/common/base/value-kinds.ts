@@ -18,6 +18,12 @@ export function isBytes(value: unknown): value is Uint8Array {
   );
 }
 
+/** Returns a blob as a Buffer on the same memory, as SQLite drivers give it, and any other value unchanged. */
+export function blobAsBuffer<T>(value: T): T | Uint8Array {
+  if (!isBytes(value)) return value;
+  return Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+}
+
 function isFloat32Array(value: unknown): value is Float32Array {
   return ArrayBuffer.isView(value) && kindOf(value) === 'Float32Array';
 }

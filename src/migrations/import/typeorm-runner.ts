@@ -1,5 +1,5 @@
 import type { Args, Transaction } from '../../client/public.ts';
-import { messageOf } from '../../common/base/index.ts';
+import { blobAsBuffer, messageOf } from '../../common/base/index.ts';
 import { typeormValue } from '../../common/sql/index.ts';
 
 /** The table in which TypeORM keeps the definitions of views and generated columns. Its migrations delete from it. */
@@ -65,7 +65,8 @@ function queryOn(transaction: Transaction): Query {
     // The client refuses a value that SQLite cannot store.
     const args = parameters.map(typeormValue) as Args;
     const result = await transaction.execute(sql, args, { rows: 'plain' });
-    const { columns, rows, rowsAffected, lastInsertRowid } = result;
+    const { columns, rowsAffected, lastInsertRowid } = result;
+    const rows = result.rows.map(withBuffers);
     if (lastInsertRowid) lastId = Number(lastInsertRowid);
     const structured =
       columns.length > 0
@@ -73,4 +74,11 @@ function queryOn(transaction: Transaction): Query {
         : { raw: lastId, records: [], affected: rowsAffected };
     return isStructured ? structured : structured.raw;
   };
+}
+
+/** Migrations call `toString` on a blob, which for a plain Uint8Array lists the numbers of its bytes. */
+function withBuffers(row: object): object {
+  return Object.fromEntries(
+    Object.entries(row).map(([name, value]) => [name, blobAsBuffer(value)]),
+  );
 }
