@@ -99,7 +99,9 @@ export const pipelines = [
   {
     name: 'pipeline-under-an-older-leader',
     rule: 'M30',
-    patches: [[borrowing, 'this.#loan?.grant.mayHold === true', 'this.#loan !== undefined']],
+    patches: [
+      [borrowing, 'this.#writing()?.loan.grant.mayHold === true', 'this.#writing() !== undefined'],
+    ],
     directed: [tests, 'stay apart under a leader'],
   },
 ];

@@ -1,20 +1,19 @@
 import {
+  AssertionError,
   LIMITS,
   type LogIndex,
+  logIndex,
   must,
   QuorateError,
   sameAddress,
-  type Timer,
 } from '../../common/base/index.ts';
 import {
   type BorrowEvent,
   type BorrowState,
   type CollectedChanges,
-  covers,
   endEvent,
   needsProof,
   nextStep,
-  type Proof,
   plainEnd,
 } from '../../common/paths/index.ts';
 import { classify } from '../../common/sql/index.ts';
@@ -49,19 +48,8 @@ import type { LagWatch } from './lag-watch.ts';
 import { firstBigint, type LocalResult, localQuery } from './local-reader.ts';
 import type { InProcessNode, LocalStatementResult, LocalTransaction } from './node.ts';
 import { OutgoingPages } from './outgoing-pages.ts';
-import { BEGIN, type OpenTransaction, type ProgressReports } from './progress-reports.ts';
-
-/** A granted write lock, and what the transaction that has it knows about the version that was lent with it. */
-export interface Loan {
-  readonly grant: Grant;
-  /** The log index and the application's schema version at which it was granted. */
-  readonly index: LogIndex;
-  readonly declaration: string;
-  /** A proof that the leader still led after BEGIN, so that reads are not stale (M6). */
-  proof: Proof | undefined;
-  /** True once a statement has run here. From then on, even a ROLLBACK needs the proof. */
-  hasRun: boolean;
-}
+import { BEGIN, type ProgressReports } from './progress-reports.ts';
+import { type Loan, Writing } from './writing-state.ts';
 
 /** A write lock that a finished transaction keeps for the next one. Another writer may take it away. */
 export interface KeptLoan extends Loan {
@@ -81,6 +69,9 @@ export interface Borrower {
   /** Returns a promise if statements have occupied the thread for so long that timers and sockets must run first. */
   giveWay(call: Call, last: LocalStatementResult): Promise<void> | undefined;
 }
+
+/** The states of the protocol. Only 'writing' has fields. A commit sets it aside, and returns to it if it is refused. */
+type State = Writing | Exclude<BorrowState, 'writing'>;
 
 /**
  * A transaction tells a remote leader that it is alive at most this many times within the leader's idle limit. A report
@@ -106,19 +97,13 @@ export class BorrowingStream implements LinkStream {
   #stream: LinkStream;
   /** True if the leader is this process's node. */
   readonly #isLeaderLocal: boolean;
-  #state: BorrowState = 'ended';
-  /** The private pages, in the state 'writing'. A commit takes them away, and puts them back if it is refused. */
-  #transaction: LocalTransaction | undefined;
-  /** These two belong to the latest transaction that was granted the write lock, also after its end. */
-  #loan: Loan | undefined;
-  #progress: OpenTransaction | undefined;
+  #state: State = 'ended';
+  /** The log index of the loan when the last transaction left this thread. An answer may be due after that. */
+  #lastIndex = logIndex(0);
   /** True if no statement has run outside a transaction, so the next transaction may reuse the leader's connection. */
   #isStateless = true;
   /** True if the write lock was kept for the next transaction, in which case `close` leaves `#stream` open. */
   #isKept = false;
-  /** Time of the last message to a remote leader about the transaction, and in 'writing' the timer for the next. */
-  #reportedAt = 0;
-  #keepAlive: Timer | undefined;
   /**
    * Resolves when the latest request that begins or ends a transaction has finished. Until then it is unknown whether
    * later requests must run on this thread or at the leader.
@@ -145,7 +130,7 @@ export class BorrowingStream implements LinkStream {
 
   /** Whether the open transaction runs here and may read uncommitted rows, which only its COMMIT confirms (M30). */
   get isPipelined(): boolean {
-    const mayHold = this.#transaction !== undefined && this.#loan?.grant.mayHold === true;
+    const mayHold = this.#writing()?.loan.grant.mayHold === true;
     // A stream with state has outlived its pipelined transaction, as a dedicated connection.
     return mayHold && this.#options.pipelined === true && this.#isStateless;
   }
@@ -183,8 +168,8 @@ export class BorrowingStream implements LinkStream {
     end: 'commit' | 'rollback' | undefined,
   ): Promise<RunResponse> {
     while (this.#outgoing.barrier !== undefined) await call.race(this.#outgoing.barrier);
-    const transaction = this.#transaction;
-    if (transaction === undefined) {
+    const writing = this.#writing();
+    if (writing === undefined) {
       if (begins) {
         this.#state = 'reading';
         return this.#step('needs-lock', run, call);
@@ -197,38 +182,45 @@ export class BorrowingStream implements LinkStream {
     if (end === undefined) {
       return this.#step(this.#borrower.takes(run, true) ? 'statement' : 'declined', run, call);
     }
-    const collected = this.#inFork(() => transaction.leave(end === 'rollback'));
+    const collected = this.#inFork(() => writing.transaction.leave(end === 'rollback'));
     return this.#step(endEvent(end, collected), run, call, collected);
   }
 
+  /** Carries out the action for an event. The state stays 'writing' until the action takes the pages off this thread. */
   #step(
     event: BorrowEvent,
     run: RunRequest,
     call: Call,
     collected?: CollectedChanges,
   ): RunResponse | Promise<RunResponse> {
-    const { action, state } = nextStep(this.#state, event);
+    const state = this.#state;
+    const { action } = nextStep(typeof state === 'string' ? state : 'writing', event);
     if (action === 'move' && this.#outgoing.group !== undefined) {
       this.commitGroup();
       return this.#serve(run, call, false, endOf(run));
     }
-    this.#state = state;
+    const writing = this.#writing();
     switch (action) {
       case 'run':
-        return this.#runHere(run, call);
+        return this.#runHere(must(writing), run, call);
       case 'borrow':
         return this.#borrow(run, call);
       case 'move':
-        return this.#move(run, call, collected);
+        return this.#move(must(writing), run, call, collected);
       case 'propose':
-        return this.#proposeAll(must(collected).changes, run, call);
+        return this.#proposeAll(must(writing), must(collected).changes, run, call);
       case 'release':
-        return this.#release(run, call, collected);
+        return this.#release(must(writing), run, call, collected);
       case 'answer':
-        return this.#end(state === 'writing', NO_RESULTS);
+        throw new AssertionError('only #borrow and #propose answer, and they do so directly');
       case 'abort':
         throw this.#abort(transactionAborted(NOT_LEADING));
     }
+  }
+
+  #writing(): Writing | undefined {
+    const state = this.#state;
+    return typeof state === 'string' ? undefined : state;
   }
 
   /** Calls the local transaction. If that throws, it no longer exists. */
@@ -248,37 +240,37 @@ export class BorrowingStream implements LinkStream {
 
   #end(inTransaction: boolean, results: RunResponse['results']): RunResponse {
     const { id, address } = this.#borrower.node;
-    const { index } = must(this.#loan);
+    const index = this.#writing()?.loan.index ?? this.#lastIndex;
     return { index, executedBy: { id, address }, inTransaction, results };
   }
 
   // — borrowing the write lock —
 
   async #borrow(run: RunRequest, call: Call): Promise<RunResponse> {
-    this.#reportedAt = call.clock.now();
-    if (this.#resumes(run)) {
-      this.#progress = this.#borrower.reports.begin(this.#stream, this.#reportedAt);
-      return this.#step('granted', run, call);
+    this.#state = 'borrowing';
+    const resumed = this.#resume(run, call);
+    if (resumed !== undefined) {
+      this.#state = resumed;
+      return this.#end(true, NO_RESULTS);
     }
     const { grant, ...done } = await this.#stream.run({ ...run, borrows: true }, call);
     if (grant === undefined) {
       // The leader runs the transaction already, as for an empty database or in an older release.
-      this.#state = nextStep(this.#state, 'declined').state;
+      this.#state = 'moved';
       return { ...done, results: NO_RESULTS };
     }
     const { index } = done;
     const loan = { grant, index, declaration: run.declaration, proof: undefined, hasRun: false };
-    this.#loan = loan;
     // The leader counts a transaction as idle only from its grant on.
-    this.#reportedAt = call.clock.now();
+    const grantedAt = call.clock.now();
     const begun = await this.#beginOn(loan, run, call);
-    this.#transaction = begun ?? decliningTransaction(grant);
-    // A pipeline needs private pages.
-    if (begun === undefined) this.#loan = { ...loan, grant: { ...grant, mayHold: false } };
-    if (grant.isProven) this.#proven();
     const hasReason = run.lockReason !== undefined;
-    this.#progress = this.#borrower.reports.begin(this.#stream, call.clock.now(), hasReason);
-    this.#state = nextStep(this.#state, 'granted').state;
+    const progress = this.#borrower.reports.begin(this.#stream, call.clock.now(), hasReason);
+    const writing = new Writing(loan, begun ?? decliningTransaction(grant), progress, grantedAt);
+    // A pipeline needs private pages.
+    if (begun === undefined) writing.loan = { ...loan, grant: { ...grant, mayHold: false } };
+    if (grant.isProven) writing.markProven();
+    this.#state = writing;
     return { ...done, results: NO_RESULTS };
   }
 
@@ -288,20 +280,20 @@ export class BorrowingStream implements LinkStream {
   }
 
   /** Begins with the write lock that the previous transaction has kept, unless the leader must be told a `lockReason`. */
-  #resumes({ database, declaration, lockReason }: RunRequest): boolean {
+  #resume({ database, declaration, lockReason }: RunRequest, call: Call): Writing | undefined {
     const kept = this.#mayKeepLock() ? this.#borrower.take(database) : undefined;
-    if (kept === undefined) return false;
+    if (kept === undefined) return undefined;
+    const now = call.clock.now();
     const isSame = kept.declaration === declaration && kept.idleMs === this.#options.idleMs;
     const mayResume = isSame && lockReason === undefined;
-    this.#transaction = mayResume ? this.#borrower.node.resume(database, kept.grant) : undefined;
-    if (this.#transaction === undefined) {
+    const transaction = mayResume ? this.#borrower.node.resume(database, kept.grant) : undefined;
+    if (transaction === undefined) {
       kept.stream.close();
-      return false;
+      return undefined;
     }
     this.#stream.close();
     this.#stream = kept.stream;
-    this.#loan = kept;
-    return true;
+    return new Writing(kept, transaction, this.#borrower.reports.begin(kept.stream, now), now);
   }
 
   async #beginOn(loan: Loan, run: RunRequest, call: Call): Promise<LocalTransaction | undefined> {
@@ -314,8 +306,8 @@ export class BorrowingStream implements LinkStream {
 
   // — statements —
 
-  #runHere(run: RunRequest, call: Call): RunResponse | Promise<RunResponse> {
-    const transaction = must(this.#transaction);
+  #runHere(writing: Writing, run: RunRequest, call: Call): RunResponse | Promise<RunResponse> {
+    const { transaction } = writing;
     requireStack();
     // The node reports INTEGER_RANGE, since its error says whether a write with RETURNING has taken effect.
     const accepts = run.integers === INTEGER_READERS.number ? hasNoBigint : undefined;
@@ -327,14 +319,14 @@ export class BorrowingStream implements LinkStream {
     const { database, statements } = run;
     if (weight > 0)
       recorder?.record({ database, statements, weight, ranMs: call.clock.now() - beganAt });
-    must(this.#progress).unreported = statements[0].sql;
-    if (!this.#isLeaderLocal) this.#reportActivity(run, call);
-    must(this.#loan).hasRun = true;
+    writing.progress.unreported = statements[0].sql;
+    if (!this.#isLeaderLocal) this.#reportActivity(writing, run, call);
+    writing.loan.hasRun = true;
     // A statement that controls a savepoint changes no row, but that says nothing about the data.
     const showsData =
       needsProof(answer.result) && classify(statements[0].sql).control === undefined;
-    const mustProve = showsData && !this.isPipelined && !this.#isCovered();
-    const wait = mustProve ? this.#prove(run, call) : this.#borrower.giveWay(call, answer);
+    const mustProve = showsData && !this.isPipelined && !writing.isCovered();
+    const wait = mustProve ? this.#prove(writing, run, call) : this.#borrower.giveWay(call, answer);
     if (wait === undefined) return this.#deliver(answer, run);
     this.isYielding = true;
     return wait.then(() => {
@@ -355,48 +347,38 @@ export class BorrowingStream implements LinkStream {
    * Lets a remote leader know that a statement has run, or it would give the write lock to a waiting writer. A statement
    * that follows a report closely is reported when the next one is due.
    */
-  #reportActivity(run: RunRequest, call: Call): void {
-    if (this.#keepAlive !== undefined) return;
-    const { grant } = must(this.#loan);
+  #reportActivity(writing: Writing, run: RunRequest, call: Call): void {
+    if (writing.keepAlive !== undefined) return;
+    const { grant } = writing.loan;
     const idleMs = grant.idleMs || this.#options.idleMs || LIMITS.transactionIdleMs;
-    const leftMs = this.#reportedAt + idleMs / KEEP_ALIVES_PER_LIMIT - call.clock.now();
+    const leftMs = writing.reportedAt + idleMs / KEEP_ALIVES_PER_LIMIT - call.clock.now();
     const report = (): void => {
-      this.#keepAlive = undefined;
+      writing.keepAlive = undefined;
       const own = call.detached(idleMs);
-      this.#askLeader(run, own)
+      this.#askLeader(writing, run, own)
         .catch(NOTHING)
         .finally(() => own.finish());
     };
     if (leftMs <= 0) report();
-    else this.#keepAlive = call.clock.after(leftMs, report);
+    else writing.keepAlive = call.clock.after(leftMs, report);
   }
 
-  async #askLeader(run: RunRequest, call: Call): Promise<void> {
-    this.#reportedAt = call.clock.now();
-    await this.#send(noChanges(must(this.#loan).grant), 'ask', run, call);
-  }
-
-  /** Whether the proof shows that the lent version is not out of date, so that answers may leave (M29). */
-  #isCovered(): boolean {
-    const { grant, index, proof } = must(this.#loan);
-    return covers(proof, { term: grant.term, index });
+  async #askLeader(writing: Writing, run: RunRequest, call: Call): Promise<void> {
+    writing.reportedAt = call.clock.now();
+    await this.#send(noChanges(writing.loan.grant), 'ask', run, call);
   }
 
   /** Confirms that the node which granted the write lock is still the leader. Throws if that is not certain. */
-  async #prove(run: RunRequest, call: Call): Promise<void> {
-    if (!this.#isLeaderLocal) await this.#askLeader(run, call);
-    else if ((await this.#confirm(run, call)) === undefined) await this.#step('lost', run, call);
-    this.#proven();
+  async #prove(writing: Writing, run: RunRequest, call: Call): Promise<void> {
+    if (!this.#isLeaderLocal) await this.#askLeader(writing, run, call);
+    else if ((await this.#confirm(writing, run, call)) === undefined)
+      await this.#step('lost', run, call);
+    writing.markProven();
   }
 
-  #proven(): void {
-    const loan = must(this.#loan);
-    loan.proof = { term: loan.grant.term, index: loan.index };
-  }
-
-  async #confirm(run: RunRequest, call: Call): Promise<LogIndex | undefined> {
+  async #confirm(writing: Writing, run: RunRequest, call: Call): Promise<LogIndex | undefined> {
     const { node } = this.#borrower;
-    const { epoch } = must(this.#loan).grant;
+    const { epoch } = writing.loan.grant;
     try {
       return await call.race(new Promise((resolve) => node.confirm(epoch, resolve)));
     } catch (error) {
@@ -413,9 +395,10 @@ export class BorrowingStream implements LinkStream {
    * outcome of their common commit; undefined = it must be sent now, with `run`.
    */
   endPrivately(run: RunRequest, call: Call): Promise<RunResponse> | undefined {
-    const transaction = this.#transaction;
+    const writing = this.#writing();
     const isBlocked = this.#outgoing.barrier !== undefined || call.ended !== undefined;
-    if (transaction === undefined || isBlocked) return undefined;
+    if (writing === undefined || isBlocked) return undefined;
+    const { transaction, loan } = writing;
     const collected = this.#inFork(() => transaction.leave());
     if (collected === undefined || endEvent('commit', collected) !== 'commit') return undefined;
     const group = this.#outgoing.group ?? new CommitGroup(collected.changes, run, call);
@@ -423,8 +406,7 @@ export class BorrowingStream implements LinkStream {
     group.changes = collected.changes;
     this.#outgoing.gather(group);
     transaction.beginNext();
-    must(this.#progress).unreported = BEGIN;
-    const loan = must(this.#loan);
+    writing.progress.unreported = BEGIN;
     loan.proof = undefined;
     loan.hasRun = false;
     return group.outcome(call);
@@ -442,9 +424,10 @@ export class BorrowingStream implements LinkStream {
     const renewed = group
       .commit((own) => this.#send(group.changes, 'commit and hold', group.run, own))
       .then(({ grant, index }) => {
-        this.#loan = { ...must(this.#loan), grant: must(grant), index };
-        must(this.#transaction, 'the transaction has ended').renew(this.#loan.grant);
-        this.#proven();
+        const writing = must(this.#writing(), 'the transaction has ended');
+        writing.loan = { ...writing.loan, grant: must(grant), index };
+        writing.transaction.renew(writing.loan.grant);
+        writing.markProven();
       })
       .catch(() => this.#failWithGroup());
     void this.#outgoing.send('hold', renewed);
@@ -463,16 +446,26 @@ export class BorrowingStream implements LinkStream {
 
   // — the end of the transaction on this thread —
 
-  #proposeAll(changes: TransactionChanges, run: RunRequest, call: Call): Promise<RunResponse> {
+  #proposeAll(
+    writing: Writing,
+    changes: TransactionChanges,
+    run: RunRequest,
+    call: Call,
+  ): Promise<RunResponse> {
     const { group } = this.#outgoing;
-    if (group === undefined) return this.#propose(changes, run, call);
-    const sent = group.commit((own) => this.#propose(changes, run, own));
+    if (group === undefined) return this.#propose(writing, changes, run, call);
+    const sent = group.commit((own) => this.#propose(writing, changes, run, own));
     void this.#outgoing.send('commit', sent);
     return group.outcome(call);
   }
 
-  async #propose(changes: TransactionChanges, run: RunRequest, call: Call): Promise<RunResponse> {
-    const transaction = must(this.#detach());
+  async #propose(
+    writing: Writing,
+    changes: TransactionChanges,
+    run: RunRequest,
+    call: Call,
+  ): Promise<RunResponse> {
+    this.#detach(writing, 'committing');
     let event: BorrowEvent = 'lost';
     try {
       const end = this.#mayKeepLock() ? 'commit and keep' : 'commit';
@@ -486,24 +479,25 @@ export class BorrowingStream implements LinkStream {
       if (goesOn && !this.closed) event = 'refused';
       throw error;
     } finally {
-      this.#state = nextStep('committing', event).state;
-      if (event === 'refused') this.#transaction = transaction;
-      else transaction.end(event === 'accepted');
+      const { state } = nextStep('committing', event);
+      this.#state = state === 'writing' ? writing : state;
+      if (state !== 'writing') writing.transaction.end(event === 'accepted');
     }
   }
 
   async #release(
+    writing: Writing,
     run: RunRequest,
     call: Call,
     collected: CollectedChanges | undefined,
   ): Promise<RunResponse> {
     // A connection that outlives the transaction ends it at the leader, which then proves its leadership by itself.
-    if (!this.#isStateless) return this.#move(run, call, collected);
+    if (!this.#isStateless) return this.#move(writing, run, call, collected);
     // The commit of the group confirms what this transaction has read, as a proof does.
     const group = this.#sendGroup();
     try {
       if (group !== undefined) await call.race(group.catch(() => this.#failWithGroup()));
-      else if (must(this.#loan).hasRun && !this.#isCovered()) await this.#prove(run, call);
+      else if (writing.loan.hasRun && !writing.isCovered()) await this.#prove(writing, run, call);
     } finally {
       this.close();
     }
@@ -515,17 +509,19 @@ export class BorrowingStream implements LinkStream {
    * pages and the request are sent back to back, so that no other request comes between them.
    */
   async #move(
+    writing: Writing,
     run: RunRequest,
     call: Call,
     collected: CollectedChanges | undefined,
   ): Promise<RunResponse> {
-    const transaction = must(this.#transaction);
+    const { transaction } = writing;
     const { changes, parts } = collected ?? this.#inFork(() => transaction.leave()) ?? {};
     if (changes !== undefined && parts !== undefined) {
-      void this.#outgoing.send('hold', this.#moveInParts(changes, parts, run, call));
+      void this.#outgoing.send('hold', this.#moveInParts(writing, changes, parts, run, call));
       return this.#serve(run, call, false, undefined);
     }
-    this.#detach()?.end(false);
+    this.#detach(writing, 'moved');
+    transaction.end(false);
     if (changes === undefined) return this.#stream.run(run, call);
     const moved = this.#send(changes, 'go on', run, call);
     const done = this.#stream.run(run, call);
@@ -539,12 +535,13 @@ export class BorrowingStream implements LinkStream {
    * that is cancelled meanwhile must leave its transaction whole.
    */
   async #moveInParts(
+    writing: Writing,
     changes: TransactionChanges,
     parts: Iterable<StagedPart>,
     run: RunRequest,
     call: Call,
   ): Promise<void> {
-    const transaction = must(this.#detach());
+    this.#detach(writing, 'moved');
     const own = call.detached(MOVE_MS);
     try {
       for (const part of parts) await this.#send({ ...changes, ...part }, 'stage', run, own);
@@ -556,7 +553,7 @@ export class BorrowingStream implements LinkStream {
       );
     } finally {
       own.finish();
-      transaction.end(false);
+      writing.transaction.end(false);
     }
   }
 
@@ -571,14 +568,13 @@ export class BorrowingStream implements LinkStream {
     return this.#stream.run({ ...run, changes: work, inTransaction: false, rows: undefined }, call);
   }
 
-  /** Takes the transaction off this thread, and returns it. */
-  #detach(): LocalTransaction | undefined {
-    const transaction = this.#transaction;
-    this.#transaction = undefined;
-    if (this.#progress !== undefined) this.#borrower.reports.end(this.#progress);
-    this.#keepAlive?.cancel();
-    this.#keepAlive = undefined;
-    return transaction;
+  /** Takes the transaction off this thread. The caller ends its private pages. */
+  #detach(writing: Writing, next: 'committing' | 'moved' | 'ended'): void {
+    this.#state = next;
+    this.#lastIndex = writing.loan.index;
+    this.#borrower.reports.end(writing.progress);
+    writing.keepAlive?.cancel();
+    writing.keepAlive = undefined;
   }
 
   /** The next transaction gets a `Loan` of its own, so that no proof for this one can count for it. */
@@ -591,8 +587,11 @@ export class BorrowingStream implements LinkStream {
   }
 
   close(): void {
-    const transaction = this.#detach();
-    transaction?.end(false);
+    const writing = this.#writing();
+    if (writing !== undefined) {
+      this.#detach(writing, 'ended');
+      writing.transaction.end(false);
+    }
     void this.#sendGroup();
     const { underWay } = this.#outgoing;
     if (underWay !== undefined) {
@@ -600,10 +599,11 @@ export class BorrowingStream implements LinkStream {
       return;
     }
     // The leader would take the next transaction for the reported one, and could cancel it in that one's place.
-    const mayKeep = this.#mayKeepLock() && !this.#progress?.isReported;
-    const loan = mayKeep ? this.#loan : undefined;
-    if (loan !== undefined && transaction?.keepWriteLock())
-      this.#keep(loan.grant, loan.index, loan.declaration);
+    const mayKeep = writing !== undefined && this.#mayKeepLock() && !writing.progress.isReported;
+    if (mayKeep && writing.transaction.keepWriteLock()) {
+      const { grant, index, declaration } = writing.loan;
+      this.#keep(grant, index, declaration);
+    }
     if (!this.#isKept) this.#stream.close();
   }
 }
