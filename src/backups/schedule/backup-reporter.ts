@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type BackupReport, type Clock, messageOf, namesText } from '../../common/base/index.ts';
 import { backupName, type Manifest, timeOfBackup } from '../storage/manifest.ts';
+import { NO_PROBLEM, NONE_RECORDED } from './absent.ts';
 import type { HistoryCheck } from './history-check.ts';
 import type { LineWatch } from './line-watch.ts';
 import type { LogSupervisor } from './log-supervisor.ts';
@@ -37,15 +38,15 @@ export class BackupReporter {
   readonly #context: BackupContext;
   readonly #clock: Clock;
   readonly #sources: Sources;
-  /** Why the backup that is due has not been made; '' = no problem. */
-  problem = '';
-  /** Error message if the disk for backups is no longer mounted; '' = no such problem. */
-  missingMount = '';
+  /** Why the backup that is due has not been made, or `NO_PROBLEM`. */
+  problem = NO_PROBLEM;
+  /** Error message if the disk for backups is no longer mounted, or `NO_PROBLEM`. */
+  missingMount = NO_PROBLEM;
   /** Time at which this member became able to make backups; undefined = it is unable, such as without any data. */
   eligibleSince: number | undefined;
   // What was last said, so that it is not said again and again.
-  #published: BackupReport = { last: '', problem: '' };
-  #warned = { problem: '', at: 0 };
+  #published: BackupReport = { last: NONE_RECORDED, problem: NO_PROBLEM };
+  #warned = { problem: NO_PROBLEM, at: 0 };
   #isClockOff = false;
 
   constructor(context: BackupContext, sources: Sources) {
@@ -65,8 +66,8 @@ export class BackupReporter {
       last,
       verifier.isDamaged || hasMismatch,
     );
-    const mismatch = hasMismatch ? MISMATCH : '';
-    const reverted = history.isAbandoned(last) ? REVERTED : '';
+    const mismatch = hasMismatch ? MISMATCH : NO_PROBLEM;
+    const reverted = history.isAbandoned(last) ? REVERTED : NO_PROBLEM;
     const logProblem =
       this.missingMount || reverted || supervisor?.problem || verifier.problem || mismatch;
     const otherProblem =
@@ -85,8 +86,8 @@ export class BackupReporter {
     };
     if (isDeepStrictEqual(report, this.#published)) return;
     const isNews = report.problem !== this.#published.problem;
-    if (isNews && this.problem === '' && logProblem !== '') log('warn', logProblem);
-    if (isNews && report.problem === '') log('info', 'the backup problem has ended');
+    if (isNews && this.problem === NO_PROBLEM && logProblem !== NO_PROBLEM) log('warn', logProblem);
+    if (isNews && report.problem === NO_PROBLEM) log('info', 'the backup problem has ended');
     this.#published = report;
     node.updateReport({ backup: report });
   }
@@ -103,7 +104,7 @@ export class BackupReporter {
   }
 
   /**
-   * Warning that backups are overdue; '' = the newest one is recent enough. With `log: false`, this is the only
+   * Warning that backups are overdue, or `NO_PROBLEM`. With `log: false`, this is the only
    * sign of backup storage that hangs, since the member that makes the backup then waits without an error.
    */
   #lateness(last: string): string {
@@ -111,7 +112,7 @@ export class BackupReporter {
     const ableMs = this.#clock.now() - (this.eligibleSince ?? Number.POSITIVE_INFINITY);
     const lateMs =
       Math.min(this.#clock.wallMs() - timeOfBackup(last), ableMs) - 2 * schedule.everyMs;
-    if (lateMs < LATE_MS) return '';
+    if (lateMs < LATE_MS) return NO_PROBLEM;
     return `no backup has finished for more than two backup intervals: check that ${storage.url} is reachable and is fast enough`;
   }
 

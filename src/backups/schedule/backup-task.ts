@@ -14,6 +14,7 @@ import { keyIdsOf } from '../storage/encrypted-files.ts';
 import { branchFor } from '../storage/line-listing.ts';
 import { backupName, type Manifest, timeOfBackup } from '../storage/manifest.ts';
 import { findManifest } from '../storage/storage.ts';
+import { NO_PROBLEM, NONE_RECORDED } from './absent.ts';
 import { BackupReporter } from './backup-reporter.ts';
 import { type Claim, type ClaimResult, Claims, extraPeriod, type LastBackup } from './claims.ts';
 import { canAdopt, isCausedByClock, manifestsOf } from './earlier-backups.ts';
@@ -199,7 +200,7 @@ export class BackupTask {
     const { node, storage, schedule } = this.#options;
     const { everyMs } = schedule;
     if (this.#isNothingDue) {
-      this.#setProblem('');
+      this.#setProblem(NO_PROBLEM);
       return this.#untilNext();
     }
     const status = await node.status();
@@ -249,7 +250,7 @@ export class BackupTask {
       this.#failures = 0;
       this.#donePeriod = period;
     }
-    if (this.#failures === 0) this.#setProblem('');
+    if (this.#failures === 0) this.#setProblem(NO_PROBLEM);
     if (isMade && this.#isNothingDue) return this.#untilNext();
     // If the leader's clock is behind, its next period has not begun yet.
     if (isMade) return Math.min(CHECK_MS, everyMs - (now % everyMs));
@@ -314,8 +315,9 @@ export class BackupTask {
       this.#clock.wallMs() - timeOfBackup(this.#lastName) < 2 * this.#options.schedule.everyMs;
     const now = this.#clock.now();
     this.#idleSince = isMade ? undefined : (this.#idleSince ?? now);
-    const problem = now - (this.#idleSince ?? now) > STALE_MS ? NO_BACKUPS : '';
-    if (problem !== '' && problem !== this.#reporter.problem) this.#options.log('warn', problem);
+    const problem = now - (this.#idleSince ?? now) > STALE_MS ? NO_BACKUPS : NO_PROBLEM;
+    if (problem !== NO_PROBLEM && problem !== this.#reporter.problem)
+      this.#options.log('warn', problem);
     this.#setProblem(problem);
   }
 
@@ -340,7 +342,7 @@ export class BackupTask {
     if (!log.isCheckDue) return;
     // Every member records where the backup disk is mounted, so that it can notice later if the disk is unmounted.
     this.#reporter.missingMount = await this.#mount.check(this.#last, signal);
-    if (this.#reporter.missingMount !== '') return;
+    if (this.#reporter.missingMount !== NO_PROBLEM) return;
     await log.check(this.#status !== undefined && isAlone(this.#status), signal);
     this.#publishReport();
   }
@@ -380,7 +382,7 @@ export class BackupTask {
     // Files are also missing if a newer backup has displaced this one, or if their disk is not mounted.
     if (verifier.hasDoubts) await this.#askLeader(signal);
     this.#reporter.missingMount = await this.#mount.check(this.#last, signal);
-    if (isDue() && this.#reporter.missingMount === '') await verifier.verify(signal);
+    if (isDue() && this.#reporter.missingMount === NO_PROBLEM) await verifier.verify(signal);
     this.#publishReport();
   }
 
@@ -405,8 +407,8 @@ export class BackupTask {
   #setLast(last: LastBackup | undefined): void {
     // Whoever has made the new backup, this member's failure to do so is over.
     if (last?.name !== this.#last?.name) {
-      this.#reporter.problem = '';
-      this.#reporter.missingMount = '';
+      this.#reporter.problem = NO_PROBLEM;
+      this.#reporter.missingMount = NO_PROBLEM;
     }
     this.#last = last;
     if (last === undefined) return;
@@ -415,7 +417,7 @@ export class BackupTask {
   }
 
   get #lastName(): string {
-    return this.#last?.name ?? '';
+    return this.#last?.name ?? NONE_RECORDED;
   }
 
   get #isLastOurs(): boolean {
@@ -473,7 +475,7 @@ export class BackupTask {
     let line: ChosenLine;
     try {
       const missing = await this.#mount.check(last, signal);
-      if (missing !== '') throw new QuorateError('FILE_FAILED', missing);
+      if (missing !== NO_PROBLEM) throw new QuorateError('FILE_FAILED', missing);
       line = await this.#history.chooseLine(taken, signal);
       const { cluster, folders } = line;
       const earlier = await manifestsOf(this.#options, line, signal);
@@ -482,7 +484,7 @@ export class BackupTask {
       const isAdopted =
         newest !== undefined &&
         (isExtra || newest.period === period) &&
-        (await canAdopt(this.#options, line, newest, last?.name ?? '', signal));
+        (await canAdopt(this.#options, line, newest, last?.name ?? NONE_RECORDED, signal));
       // If this fails, the removal of old backups tries again, and reports it.
       await this.#retention.makeSpace(folders, cluster, signal).catch(() => undefined);
       const confirm = async (): Promise<void> => {
@@ -527,7 +529,7 @@ export class BackupTask {
     if (made.keyId === this.#unconfirmedKey) this.#unconfirmedKey = undefined;
     await this.#removeOld(closing);
     this.#reporter.logBackup(made, this.#clock.now() - startedAt);
-    this.#setProblem('');
+    this.#setProblem(NO_PROBLEM);
     return this.#untilNext();
   }
 

@@ -8,6 +8,7 @@ import {
 import type { NodeStatus } from '../../core/node/index.ts';
 import { readRuns } from '../../core/offline/index.ts';
 import { isWriteTo } from '../storage/log-entries.ts';
+import { NONE_RECORDED } from './absent.ts';
 import { LAST } from './claims.ts';
 import { FinalUpload, UPLOAD_MS, type UploadContext } from './final-upload.ts';
 import { type BackedUpNode, hasData } from './make-backup.ts';
@@ -32,7 +33,7 @@ export async function prepareFinalArchive(
   context: FinalArchiveContext,
 ): Promise<() => Promise<void>> {
   const { node, storage, log } = context;
-  const recorded = await recordedBackup(context).catch(() => '');
+  const recorded = await recordedBackup(context).catch(() => NONE_RECORDED);
   return async () => {
     try {
       const status = await node.status();
@@ -52,15 +53,15 @@ export async function prepareFinalArchive(
   };
 }
 
-/** Returns the name of the newest backup that this node knows of; '' = none. */
+/** Returns the name of the newest backup that this node knows of, or `NONE_RECORDED`. */
 async function recordedBackup({ node, client }: FinalArchiveContext): Promise<string> {
   const status = await node.status();
-  const reported = status.backup?.last ?? '';
-  if (reported !== '' || !hasData(status) || !status.databases.includes(CLAIMS_DATABASE))
+  const reported = status.backup?.last ?? NONE_RECORDED;
+  if (reported !== NONE_RECORDED || !hasData(status) || !status.databases.includes(CLAIMS_DATABASE))
     return reported;
   const options = { consistency: 'local', readFrom: status.address, timeoutMs: ASK_MS } as const;
   const row = await client.database(CLAIMS_DATABASE).first(LAST, [], options);
-  return String(row?.name ?? '');
+  return String(row?.name ?? NONE_RECORDED);
 }
 
 /** Returns how far the archive is known to reach, without asking a destination that may be down. */

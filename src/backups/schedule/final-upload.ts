@@ -54,7 +54,7 @@ export class FinalUpload {
   /** The last error, and when the first one occurred, unless a file has been stored since. */
   #failure: { readonly error: unknown; readonly since: number } | undefined;
 
-  /** `recorded` names the newest backup that the node knows of; '' = none. */
+  /** `recorded` names the newest backup that the node knows of, or is `NONE_RECORDED`. */
   constructor(context: UploadContext, recorded: string, target: number) {
     this.#context = context;
     this.#recorded = recorded;

@@ -8,6 +8,7 @@ import { judgeLines } from '../storage/line-verdict.ts';
 import { linesOf, nextLine, selectorOf } from '../storage/lines.ts';
 import type { BackupFolder } from '../storage/storage.ts';
 import { AccessRefused } from '../storage/unreadable.ts';
+import { NO_LINE, NONE_RECORDED } from './absent.ts';
 import type { ClaimResult, Claims } from './claims.ts';
 import { proveLine } from './folder-proof.ts';
 import { type HistoryVerdict, judgeHistory } from './history-verdict.ts';
@@ -173,7 +174,7 @@ export class HistoryCheck {
 
   /** Judges the line of the backup that the cluster has recorded as its newest. */
   async judgeLineOf(recorded: string, signal: AbortSignal): Promise<LogVerdict> {
-    const line = parseBackupName(recorded)?.cluster ?? '';
+    const line = parseBackupName(recorded)?.cluster ?? NO_LINE;
     const verdict = await this.#judge(await this.#folders(signal), line, recorded, signal);
     return verdict === 'unproven' ? 'unknown' : verdict;
   }
@@ -189,7 +190,7 @@ export class HistoryCheck {
     if (this.#foreign === line) return 'foreign';
     const all = foldersOfCluster(folders, line);
     const known = all.find(({ name }) => name === recorded);
-    const newest = parseBackupName(recorded ?? '');
+    const newest = parseBackupName(recorded ?? NONE_RECORDED);
     const ends = await proveLine(this.#context, all, known, recorded, signal);
     for (const { recoveredAt } of ends) this.#recoveredAt = recoveredAt ?? this.#recoveredAt;
     let verdict = judgeHistory(ends, {

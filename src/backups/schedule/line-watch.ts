@@ -5,6 +5,7 @@ import { listLines } from '../storage/line-listing.ts';
 import { judgeLines, type LineVerdict, linesIn } from '../storage/line-verdict.ts';
 import { linesOf, selectorOf } from '../storage/lines.ts';
 import { type BackupFolder, isPublished } from '../storage/storage.ts';
+import { NO_LINE, NO_PROBLEM } from './absent.ts';
 import type { Claims } from './claims.ts';
 import type { HistoryCheck } from './history-check.ts';
 import type { BackupContext } from './make-backup.ts';
@@ -20,7 +21,7 @@ interface Finding {
   readonly line: string;
   readonly at: number;
   readonly others: LineFindings;
-  /** What is wrong and what to do, which is logged once; '' = no problem. */
+  /** What is wrong and what to do, which is logged once, or `NO_PROBLEM`. */
   readonly advice: string;
   /** The advice with a description of each line, which changes as they grow. */
   readonly problem: string;
@@ -41,9 +42,9 @@ export class LineWatch {
     this.#history = history;
   }
 
-  /** Message for the operator while the backup `recorded` is the newest; '' = no problem. This class logs it. */
+  /** Message for the operator while the backup `recorded` is the newest, or `NO_PROBLEM`. This class logs it. */
   problemAfter(recorded: string): string {
-    return this.#findingAfter(recorded)?.problem ?? '';
+    return this.#findingAfter(recorded)?.problem ?? NO_PROBLEM;
   }
 
   findingsAfter(recorded: string): LineFindings {
@@ -68,7 +69,7 @@ export class LineWatch {
     const verdict = judgeLines(listing, line);
     const advice = this.#advice(verdict, line);
     // This member may not have heard yet of a line that its own cluster has begun.
-    if (advice !== '' && (await this.#claims.line(signal)) !== line) return false;
+    if (advice !== NO_PROBLEM && (await this.#claims.line(signal)) !== line) return false;
     const looksUnused = linesIn(judgeLines(listing), 'abandoned', 'retired').includes(line);
     if (looksUnused && (await this.#history.judgeLineOf(recorded, signal)) === 'foreign')
       return false;
@@ -78,7 +79,7 @@ export class LineWatch {
       this.#seen = { ...this.#seen, since: platform.clock.now() };
     }
     const problem = advice && `${advice}. ${await this.#describe(folders, verdict, line, signal)}`;
-    if (advice !== '' && advice !== this.#finding?.advice) log('warn', problem);
+    if (advice !== NO_PROBLEM && advice !== this.#finding?.advice) log('warn', problem);
     const others = findingsOf(verdict, line);
     this.#finding = { line, at: platform.clock.now(), others, advice, problem };
     return looksUnused;
@@ -123,7 +124,7 @@ export class LineWatch {
       return `two or more clusters may be writing backups to ${storage.url}, as when a copy of a disk is started. This cluster is still backed up, but restoring it elsewhere needs --cluster ${own}, and the backups from before the lines parted are not deleted. Stop the cluster that you do not need, or give it another destination, and then name the line to keep. To keep this cluster's line, run "${keepOwn}"`;
     if (state === 'retired but in use')
       return `this cluster writes its backups to the line ${own} in ${storage.url}, which was retired, so restoring it needs --cluster ${own}. Stop this cluster, or give it another destination. If it is the one to keep, run "${keepOwn}"`;
-    return '';
+    return NO_PROBLEM;
   }
 
   async #describe(
@@ -153,5 +154,5 @@ function findingsOf(verdict: LineVerdict, own: string): LineFindings {
 }
 
 function lineOf(backup: string): string {
-  return parseBackupName(backup)?.cluster ?? '';
+  return parseBackupName(backup)?.cluster ?? NO_LINE;
 }

@@ -3,6 +3,7 @@ import { sleep, unlessAborted } from '../../common/platform/index.ts';
 import type { LogPiece } from '../../core/node/index.ts';
 import { type LogEnd, logFileName } from '../storage/log-files.ts';
 import type { BackupStorage } from '../storage/storage.ts';
+import { NO_PROBLEM } from './absent.ts';
 import type { BackupPlatform } from './backup-platform.ts';
 import { GrowingFile, pack } from './growing-file.ts';
 
@@ -51,8 +52,8 @@ export class LogArchiver {
   shipped: number;
   /** Folder of the backup that receives the log files. */
   folder = '';
-  /** Why the last attempt to copy Raft entries to the backup failed; '' = it succeeded. */
-  problem = '';
+  /** Why the last attempt to copy Raft entries to the backup failed, or `NO_PROBLEM`. */
+  problem = NO_PROBLEM;
   /** True if copying has stopped for good, because this node compacted Raft entries that were not copied yet. */
   isBroken = false;
 
@@ -121,7 +122,7 @@ export class LogArchiver {
       isLast = signal.aborted;
       this.#round = this.#runRound(isLast);
       await this.#round;
-      const pauseMs = this.problem === '' ? READ_MS : RETRY_MS;
+      const pauseMs = this.problem === NO_PROBLEM ? READ_MS : RETRY_MS;
       await sleep(this.#platform.clock, pauseMs, signal).catch(() => undefined);
     }
   }
@@ -136,7 +137,7 @@ export class LogArchiver {
         isAll = await this.#readPiece(storage);
       const isDue = isLast || this.#platform.clock.now() - this.#shippedAt >= SHIP_MS;
       if (isDue && !this.#isStaged) await this.#ship(storage);
-      this.problem = '';
+      this.problem = NO_PROBLEM;
     } catch (error) {
       this.problem = messageOf(error);
     }

@@ -7,6 +7,7 @@ import { logFilesIn, logOf, parseLogFileName } from '../storage/log-files.ts';
 import { backupName, type Manifest } from '../storage/manifest.ts';
 import type { BackupStorage } from '../storage/storage.ts';
 import { ignoreUnreadable } from '../storage/unreadable.ts';
+import { NO_PROBLEM } from './absent.ts';
 import {
   type Archive,
   endOf,
@@ -98,8 +99,8 @@ export class LogSupervisor {
   /** The last verdict on the archive, and where its log ended then. A process that has just started has none. */
   #judged: { readonly verdict: LogVerdict; readonly end: number } | undefined;
   #checkAt = 0;
-  /** When the destination last answered a check, and why it has not since; '' = it has not refused either. */
-  #answer = { at: 0, failure: '' };
+  /** When the destination last answered a check, and why it has not since, or `NO_PROBLEM`. */
+  #answer = { at: 0, failure: NO_PROBLEM };
   /** Set while this member cannot continue the log of the newest backup. It `isLost` if a later check finds the same. */
   #stall: { readonly why: string; readonly since: number; readonly isLost: boolean } | undefined;
 
@@ -149,17 +150,17 @@ export class LogSupervisor {
     return this.#stall?.isLost === true ? this.#newest?.name : undefined;
   }
 
-  /** Message for the operator on why writes do not reach the backups; '' = no problem. */
+  /** Message for the operator on why writes do not reach the backups, or `NO_PROBLEM`. */
   get problem(): string {
     const { lagMs, lostIn } = this;
-    if (lagMs === undefined) return '';
+    if (lagMs === undefined) return NO_PROBLEM;
     const isLate = lagMs > LAG_MAX_MS;
-    if (this.#newest === undefined) return isLate ? NO_BACKUP_YET : '';
+    if (this.#newest === undefined) return isLate ? NO_BACKUP_YET : NO_PROBLEM;
     const { at, failure } = this.#answer;
     const isSilent = this.#now - Math.max(at, this.#hasDataSince ?? 0) > LAG_MAX_MS;
-    if (!isLate && !isSilent && lostIn === undefined) return '';
+    if (!isLate && !isSilent && lostIn === undefined) return NO_PROBLEM;
     const isChecked = this.#listed !== undefined && this.#checked === this.#newest;
-    const hasCause = this.#stall !== undefined || failure !== '' || isSilent;
+    const hasCause = this.#stall !== undefined || failure !== NO_PROBLEM || isSilent;
     if (!isChecked && !hasCause) return NOT_CHECKED_YET;
     const why =
       (this.#stall && `${this.#stall.why}. A new backup will be made`) ||
@@ -196,7 +197,7 @@ export class LogSupervisor {
     this.#reached = 0;
     this.#stall = undefined;
     this.#checkAt = 0;
-    this.#answer = { at: this.#now, failure: '' };
+    this.#answer = { at: this.#now, failure: NO_PROBLEM };
   }
 
   /** Starts copying Raft entries into an unfinished backup. Resolves to the point after which the copy begins. */
@@ -306,7 +307,7 @@ export class LogSupervisor {
     this.#noteObstacle(isElsewhere ? undefined : this.#obstacle(found, newest), isAlone);
     const isDeciding = this.#stall?.isLost === false || this.isArchiving !== wasArchiving;
     // During a long outage, more requests would not help.
-    const isFallingBehind = (this.lagMs ?? 0) > USUAL_LAG_MS && this.problem === '';
+    const isFallingBehind = (this.lagMs ?? 0) > USUAL_LAG_MS && this.problem === NO_PROBLEM;
     if (isDeciding || isFallingBehind) this.#checkAt = this.#now + RECHECK_MS;
     await stopping;
   }
@@ -360,7 +361,7 @@ export class LogSupervisor {
       this.#answer = { ...this.#answer, failure: messageOf(error) };
       throw error;
     });
-    this.#answer = { at: this.#now, failure: '' };
+    this.#answer = { at: this.#now, failure: NO_PROBLEM };
     return answer;
   }
 

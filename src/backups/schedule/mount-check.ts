@@ -1,4 +1,5 @@
 import type { BackupStorage } from '../storage/storage.ts';
+import { NO_PROBLEM } from './absent.ts';
 import type { Claims, LastBackup } from './claims.ts';
 
 /**
@@ -16,10 +17,10 @@ export class MountCheck {
     this.#claims = claims;
   }
 
-  /** Returns an error message, or '' if all is well. */
+  /** Returns an error message, or `NO_PROBLEM`. */
   async check(last: LastBackup | undefined, signal: AbortSignal): Promise<string> {
     const storage = this.#storage;
-    if (storage.mount === undefined) return '';
+    if (storage.mount === undefined) return NO_PROBLEM;
     const point = await storage.mount();
     const before = this.#mountedAt ?? (await this.#claims.mountOf(storage.url, signal)) ?? point;
     const isGone = before.length > point.length && before.startsWith(point);
@@ -30,6 +31,6 @@ export class MountCheck {
     }
     if (point !== this.#mountedAt) await this.#claims.recordMount(storage.url, point, signal);
     this.#mountedAt = point;
-    return '';
+    return NO_PROBLEM;
   }
 }

@@ -1,5 +1,6 @@
 import { newestBackup, parseBackupName } from '../../common/base/index.ts';
 import { isPublished } from '../storage/storage.ts';
+import { NO_LINE, NO_PROBLEM } from './absent.ts';
 import type { LineWatch } from './line-watch.ts';
 import type { BackupContext } from './make-backup.ts';
 
@@ -16,7 +17,7 @@ export class NewestWatch {
   readonly #lines: LineWatch;
   /** Name of the recorded backup, if another one must be adopted or made. */
   toReplace: string | undefined;
-  #checked = { line: '', at: Number.NEGATIVE_INFINITY };
+  #checked = { line: NO_LINE, at: Number.NEGATIVE_INFINITY };
 
   constructor(context: BackupContext, lines: LineWatch) {
     this.#context = context;
@@ -26,8 +27,9 @@ export class NewestWatch {
   /** Looks at the destination if that is due. Throws the read errors of the storage, and TIMEOUT. */
   async check(recorded: string, isWriter: boolean, signal: AbortSignal): Promise<void> {
     const { storage, platform, schedule } = this.#context;
-    const line = parseBackupName(recorded)?.cluster ?? '';
-    const hasFinding = this.toReplace !== undefined || this.#lines.problemAfter(recorded) !== '';
+    const line = parseBackupName(recorded)?.cluster ?? NO_LINE;
+    const hasFinding =
+      this.toReplace !== undefined || this.#lines.problemAfter(recorded) !== NO_PROBLEM;
     const pauseMs = isWriter || hasFinding ? WATCH_MS : STANDBY_WATCH_MS;
     if (this.#checked.line === line && platform.clock.now() - this.#checked.at < pauseMs) return;
     this.#checked = { line, at: platform.clock.now() };

@@ -21,6 +21,7 @@ import {
 } from '../storage/manifest.ts';
 import { type BackupFolder, type BackupStorage, findManifest } from '../storage/storage.ts';
 import { ignoreUnreadable } from '../storage/unreadable.ts';
+import { NO_PROBLEM, NONE_RECORDED } from './absent.ts';
 import { DEFAULT_KEEP } from './default-keep.ts';
 import { ANSWER_MS } from './line-watch.ts';
 import type { BackupContext } from './make-backup.ts';
@@ -69,7 +70,7 @@ export interface Retained {
 export class Retention {
   readonly #context: BackupContext;
   /** The last attempt: after which backup it was made, whether it has removed everything, and what went wrong. */
-  #attempt = { name: '', isDone: false, problem: '', retryAt: 0 };
+  #attempt = { name: NONE_RECORDED, isDone: false, problem: NO_PROBLEM, retryAt: 0 };
   /** Names the lines that looked unused at the last attempt, and says since when. */
   #unused = { names: '', since: 0 };
 
@@ -77,9 +78,9 @@ export class Retention {
     this.#context = context;
   }
 
-  /** Message for the operator while the backup `name` is the newest; '' = no problem. */
+  /** Message for the operator while the backup `name` is the newest, or `NO_PROBLEM`. */
   problemAfter(name: string): string {
-    return this.#attempt.name === name ? this.#attempt.problem : '';
+    return this.#attempt.name === name ? this.#attempt.problem : NO_PROBLEM;
   }
 
   /** Makes an attempt if one is due. `name` is the newest backup. Never fails. */
@@ -90,7 +91,7 @@ export class Retention {
     const before = this.#attempt;
     const isWaiting = before.isDone || platform.clock.now() < before.retryAt;
     if (signal.aborted || (before.name === name && isWaiting)) return;
-    let outcome = { isDone: false, problem: '' };
+    let outcome = { isDone: false, problem: NO_PROBLEM };
     try {
       // The backup is not there if the destination has changed. The log supervisor then asks for a new one.
       const newest = await findManifest(storage, name, signal);
@@ -98,12 +99,13 @@ export class Retention {
       const isMixed =
         storage.encryptionKey === undefined &&
         kept.some(({ manifest }) => manifest !== undefined && isEncryptedBackup(manifest));
-      outcome = { isDone, problem: isMixed ? UNENCRYPTED : '' };
+      outcome = { isDone, problem: isMixed ? UNENCRYPTED : NO_PROBLEM };
     } catch (error) {
       if (!signal.aborted) outcome.problem = `old backups cannot be removed: ${messageOf(error)}`;
     }
-    if (outcome.problem !== '' && this.problemAfter(name) === '') log('warn', outcome.problem);
-    const pauseMs = outcome.problem === '' ? SPARED_MS : RETRY_MS;
+    if (outcome.problem !== NO_PROBLEM && this.problemAfter(name) === NO_PROBLEM)
+      log('warn', outcome.problem);
+    const pauseMs = outcome.problem === NO_PROBLEM ? SPARED_MS : RETRY_MS;
     this.#attempt = { name, ...outcome, retryAt: platform.clock.now() + pauseMs };
   }
 

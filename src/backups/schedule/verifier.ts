@@ -4,6 +4,7 @@ import { bytesOf } from '../storage/log-entries.ts';
 import { logOf } from '../storage/log-files.ts';
 import { backupName, MANIFEST, type Manifest, parseManifest } from '../storage/manifest.ts';
 import type { BackupStorage, FileVersion } from '../storage/storage.ts';
+import { NO_PROBLEM } from './absent.ts';
 import type { BackupPlatform } from './backup-platform.ts';
 import { type Content, isDatabaseIntact, isLogFileIntact } from './file-content.ts';
 
@@ -99,9 +100,9 @@ export class BackupVerifier {
     return this.isDamaged && this.#now >= this.#replace.at ? this.#evidence?.name : undefined;
   }
 
-  /** Message for the operator; '' = no problem. */
+  /** Message for the operator, or `NO_PROBLEM`. */
   get problem(): string {
-    if (this.#evidence === undefined) return '';
+    if (this.#evidence === undefined) return NO_PROBLEM;
     const { name, damage, failure } = this.#evidence;
     const backup = `the backup ${name} in ${this.#storage.url}`;
     if (damage?.isConfirmed === true) {
@@ -114,7 +115,7 @@ export class BackupVerifier {
     if (failure !== undefined && failure.until - failure.since >= FAILING_MS)
       return `${backup} cannot be verified: ${failure.why}`;
     const isSilent = this.#answeredAt !== undefined && this.#now - this.#answeredAt > SILENT_MS;
-    return isSilent ? `${backup} cannot be verified: the destination does not answer` : '';
+    return isSilent ? `${backup} cannot be verified: the destination does not answer` : NO_PROBLEM;
   }
 
   /** Runs one pass. Never fails. */

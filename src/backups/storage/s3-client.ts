@@ -56,6 +56,9 @@ export interface S3Transport {
   send(request: S3Request): Promise<S3Response>;
 }
 
+/** In place of an object's ETag: the server has named none. */
+export const NO_TAG = '';
+
 export interface S3ClientOptions {
   readonly bucket: string;
   /** Prefix of all keys: '' or a text with a slash at its end. */
@@ -81,7 +84,7 @@ export interface S3Object {
   /** The object's key without the configured prefix. */
   readonly key: string;
   readonly bytes: number;
-  /** The object's ETag, which changes with its content; '' = the server names none. */
+  /** The object's ETag, which changes with its content, or `NO_TAG`. */
   readonly tag: string;
 }
 
@@ -171,14 +174,14 @@ export class S3Client {
   /** Resolves to the `tag` of the stored object. */
   async put(key: string, body: Uint8Array<ArrayBuffer>, signal?: AbortSignal): Promise<string> {
     const { headers } = await this.#request('PUT', key, { body, signal, isSuccess: hasTag });
-    return unquoted(headers.get('etag') ?? '');
+    return unquoted(headers.get('etag') ?? NO_TAG);
   }
 
   async delete(key: string, signal?: AbortSignal): Promise<void> {
     await this.#request('DELETE', key, { signal, isSuccess: isEmpty });
   }
 
-  /** Sends a file of any size. The object appears only when it is complete. Resolves to its `tag`; '' = unknown. */
+  /** Sends a file of any size. The object appears only when it is complete. Resolves to its `tag`, or `NO_TAG`. */
   async upload(key: string, file: DiskFile, size: number, signal: AbortSignal): Promise<string> {
     const partBytes = partBytesFor(size, this.#options.partBytes);
     if (size <= partBytes) return await this.put(key, await part(file, 0, size), signal);
@@ -202,7 +205,7 @@ export class S3Client {
         // A retry fails if an earlier attempt succeeded but its response was lost, so check whether the object exists.
         const found = await this.list(signal, key).catch(() => []);
         if (!found.some((object) => object.key === key && object.bytes === size)) throw error;
-        return '';
+        return NO_TAG;
       });
     } catch (error) {
       await this.#abortUpload(key, uploadId);

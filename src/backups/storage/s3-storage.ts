@@ -3,7 +3,7 @@ import { type FileInfo, newestBackup } from '../../common/base/index.ts';
 import { inParallel } from '../../common/platform/index.ts';
 import { encryptedBytes } from './encrypted-files.ts';
 import { backupName, MANIFEST, type Manifest, manifestText, UPLOAD_PLAN } from './manifest.ts';
-import type { S3Client, S3Object } from './s3-client.ts';
+import { NO_TAG, type S3Client, type S3Object } from './s3-client.ts';
 import type { Staging } from './staging.ts';
 import type { BackupFolder, BackupStorage, FileVersion, StorageOptions } from './storage.ts';
 
@@ -70,7 +70,7 @@ export class S3Storage implements BackupStorage {
     }
     const files = new Map<string, FileVersion>();
     for (const { key, bytes, tag } of await this.#client.list(signal, `${folder}/`)) {
-      const isAsWritten = tag !== '' && tag === this.#written.get(key);
+      const isAsWritten = tag !== NO_TAG && tag === this.#written.get(key);
       files.set(key.slice(folder.length + 1), { bytes, version: `${bytes} ${tag}`, isAsWritten });
     }
     return files;

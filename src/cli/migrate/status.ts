@@ -62,8 +62,8 @@ async function runStatus(input: CommandInput): Promise<number> {
     }
     const found = await withWaitingNotice(servers, () => look({}));
     printResult(input, statusJson(found, target), () => text(found, target, namespace));
-    const hint = found.statuses.length === 0 ? await missingDatabaseHint(database) : '';
-    if (hint !== '') console.error(`quorate: ${hint}`);
+    const hint = found.statuses.length === 0 ? await missingDatabaseHint(database) : undefined;
+    if (hint !== undefined) console.error(`quorate: ${hint}`);
     return 0;
   });
 }

@@ -27,7 +27,7 @@ export async function interact(
   const { name } = session.database;
   // Check the cluster before readline starts, because input that is typed during the check would otherwise be lost.
   const reason = await whyNoLeader(session.database);
-  const missing = reason === '' ? await missingDatabaseHint(session.database) : '';
+  const missing = reason === undefined ? await missingDatabaseHint(session.database) : undefined;
   const lines = createInterface({
     input,
     output,
@@ -36,11 +36,11 @@ export async function interact(
     historySize: HISTORY_LINES,
   });
   session.output.line(
-    reason === ''
+    reason === undefined
       ? `Connected to database ${name}. .help lists the commands.`
       : `Not connected yet: ${reason}. Statements wait for a leader; .help lists the commands.`,
   );
-  if (missing !== '') session.output.line(missing);
+  if (missing !== undefined) session.output.line(missing);
   let script = new Script(TYPED, session, runCommand);
   let typed: string[] = [];
   let running: AbortController | undefined;

@@ -1,6 +1,6 @@
 import { type Clock, failure, type NodeId, pause } from '../../common/base/index.ts';
 import type { ExtensionSession } from './extension/extension-session.ts';
-import type { SessionContext } from './session-context.ts';
+import { QUIETLY, type SessionContext } from './session-context.ts';
 
 /** A client that has sent nothing for this long makes the leader listen for its node. */
 const QUIET_MS = 100;
@@ -65,6 +65,6 @@ export class MemberWatch {
     session.withdraw(WENT_SILENT);
     for (let ms = 0; ms < WITHDRAW_MS && !session.idle; ms += POLL_MS) await pause(clock, POLL_MS);
     if (session.idle) session.sayGoodbye();
-    session.output.end('');
+    session.output.end(QUIETLY);
   }
 }

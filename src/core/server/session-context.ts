@@ -13,6 +13,9 @@ import type { Caller, NodeRequest, NodeServices, RelayCounts } from '../node/ind
 /** Long enough for the subject and fingerprint of a certificate, by which an HTTP port or a relay names its client. */
 export const CLIENT_NAME_MAX = 500;
 
+/** In place of the reason for ending a session: nothing is logged. */
+export const QUIETLY = '';
+
 /** The function that frees what was taken of a share, or why it did not fit. */
 export type ShareEntry = (() => void) | RequestFailure;
 
@@ -38,7 +41,7 @@ export interface SessionOutput {
   readonly isLegacy: boolean;
   /** Whether the client uses Quorate's protocol extension, whose messages the server may send at any time. */
   readonly usesExtension: boolean;
-  /** Closes the session. The connection ends when everything was written. `reason` goes to the log only; '' = none. */
+  /** Closes the session. The connection ends when everything was written. `reason` goes to the log only. */
   end(reason: string): void;
   /** Closes the session, and leaves the connection to a request about a relay. Throws DecodeError if that is out of place. */
   turnToRelay(request: RelayRequest): void;

@@ -37,8 +37,9 @@ export const SCHEMA_COMMANDS: ShellCommands = {
         `SELECT name, type FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND ${matching(pattern)} ORDER BY name`,
       );
       session.output.show(found);
-      const missing = found.rows.length === 0 ? await missingDatabaseHint(session.database) : '';
-      if (missing !== '') console.error(missing);
+      const missing =
+        found.rows.length === 0 ? await missingDatabaseHint(session.database) : undefined;
+      if (missing !== undefined) console.error(missing);
     },
   },
   '.databases': {

@@ -15,6 +15,9 @@ import { forkOf, OldSchema, withVisibleVersion } from './old-schema.ts';
 import { hasUncommittedSchema, privateTablesSql } from './private-tables.ts';
 import { RenamedIdentifiers } from './renamed-identifiers.ts';
 
+/** The statements of a connection without private tables. */
+const NO_PRIVATE_TABLES = '';
+
 /** Length of the longest statement whose translation is remembered. */
 const CACHED_CHARACTERS_MAX = 16 * 1024;
 
@@ -58,7 +61,7 @@ export class Translator {
   readonly #cache = new TextCache<{ readonly sql: string | undefined }>();
   #schema: number | undefined;
   /** The statements that have given the helpers the private tables of the connection. */
-  #privateTables = '';
+  #privateTables = NO_PRIVATE_TABLES;
 
   constructor(connection: PlainConnection, undone: readonly Rename[]) {
     this.words = new RenamedIdentifiers(undone);
@@ -96,7 +99,7 @@ export class Translator {
     let helpers = this.#loaded(pin);
     const privateTables = this.#readPrivateTables(helpers);
     if (privateTables === this.#privateTables) return helpers;
-    if (this.#privateTables !== '') {
+    if (this.#privateTables !== NO_PRIVATE_TABLES) {
       this.close();
       helpers = this.#loaded(pin);
     }
@@ -186,6 +189,6 @@ export class Translator {
     this.#helpers?.old.close();
     this.#helpers?.stored.close();
     this.#helpers = undefined;
-    this.#privateTables = '';
+    this.#privateTables = NO_PRIVATE_TABLES;
   }
 }

@@ -73,7 +73,7 @@ export class OtherMembers {
   #others: readonly OtherMember[] = [];
   /** The leader that this node follows, or this node itself; 0n = none. */
   #leader: NodeId = 0n;
-  #announced = '';
+  #announced: string | undefined;
   #timer: Timer | undefined;
 
   constructor(node: AskingNode) {

@@ -16,7 +16,7 @@ export class LeaderSearch {
   /** The addresses that are being asked. Nothing waits for them, so a silent node delays no other. */
   readonly #asking = new Set<string>();
   /** The voters, and the node that has listed them. A replica that gets no log cannot learn them from that. */
-  #listed = { by: '', voters: [] as readonly Member[] };
+  #listed: { readonly by: string; readonly voters: readonly Member[] } | undefined;
   /** The last leader that was found. */
   #leaderId: NodeId | undefined;
 
@@ -31,7 +31,7 @@ export class LeaderSearch {
   }
 
   askAll(): void {
-    const voters = [...votersOf(this.#node.members), ...this.#listed.voters];
+    const voters = [...votersOf(this.#node.members), ...(this.#listed?.voters ?? [])];
     for (const address of [...this.#servers, ...voters.map((each) => each.address)])
       this.ask(address);
   }
@@ -54,8 +54,8 @@ export class LeaderSearch {
       await this.#found(leader, isConfigured);
     }
     // Only voters name a leader.
-    const knowsTooFew = leader === undefined && namedId === undefined && this.#listed.by === '';
-    if (leads ? this.#listed.by !== address : knowsTooFew) await this.#learnVoters(address);
+    const knowsTooFew = leader === undefined && namedId === undefined && this.#listed === undefined;
+    if (leads ? this.#listed?.by !== address : knowsTooFew) await this.#learnVoters(address);
     this.#asking.delete(address);
     if (namedId === undefined && leader !== undefined && leader.address !== address)
       await this.#visit(leader.address, isConfigured, leader.id);
@@ -67,7 +67,7 @@ export class LeaderSearch {
     return (
       id === namedId ||
       id === this.#leaderId ||
-      this.#listed.voters.some((voter) => voter.id === id)
+      this.#listed?.voters.some((voter) => voter.id === id) === true
     );
   }
 

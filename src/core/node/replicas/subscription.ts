@@ -84,7 +84,7 @@ export class Subscription {
   #searchedAt = NEVER;
   /** The number of installed snapshots when the data was last current. */
   #usefulCopies = 0;
-  #logged = '';
+  #logged: string | undefined;
   #timer: Timer | undefined;
 
   constructor(node: FollowingNode, servers: readonly string[]) {
