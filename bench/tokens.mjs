@@ -1,3 +1,5 @@
+// Compares calls with a token to calls with a certificate, against one node in a process of its own. A second client with
+// the certificate shows the noise. The clients take turns, and each figure is the median of all rounds.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { cpus, tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,3 +1,4 @@
+// Nodes that `quorate start` runs, for the measurements that are programs of their own.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { arch, cpus, loadavg, release } from 'node:os';
 import process from 'node:process';

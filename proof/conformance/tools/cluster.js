@@ -1,3 +1,4 @@
+// A cluster of processes on loopback, started as a user would.
 import { join } from 'node:path';
 import { freeAddresses } from '../../../test/support/launch/free-port.js';
 import { showErrors, startNodeProcess } from '../../../test/support/launch/program.js';

@@ -1,3 +1,5 @@
+// Checks the package with publint and are-the-types-wrong, and runs the client in Bun and Deno. Called by
+// pack-check.js, in a project with the installed package.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freeAddress } from '../../../test/support/launch/free-port.js';
