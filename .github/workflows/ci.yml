@@ -64,6 +64,7 @@ jobs:
       - run: sudo .ci/install tools
       - run: .ci/step modules
       - run: .ci/step short
+      - run: .ci/step check
       - run: .ci/step tour
 
   other-systems:
@@ -84,6 +85,7 @@ jobs:
       - run: .ci/step build
       - run: .ci/step tour
       - run: .ci/step short
+      - run: .ci/step check
 
   image:
     name: Container image
