@@ -1,7 +1,10 @@
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, sep } from 'node:path';
 import { configDefaults, defineConfig, type TestUserConfig } from 'vitest/config';
 import { IS_SEARCH } from './test/support/seeds.ts';
 
-const FOLDERS = '{src,proof,bench,test/apis,test/fuzz,test/paths}';
+const ROOTS = ['src', 'proof', 'bench', 'test/apis', 'test/fuzz', 'test/paths'];
+const FOLDERS = `{${ROOTS.join()}}`;
 /** Tests that take long: whole clusters, many seeds, every crash. `npm test` leaves them to `npm run test:long`. */
 const LONG_TESTS = `${FOLDERS}/**/*.long.test.ts`;
 /** These run a few seeds in the short tier, and all in the long one. A search needs only one of the two. */
@@ -13,11 +16,16 @@ const ORACLES = [
   'src/core/schema/online/online-oracle.test.ts',
   'test/apis/apis.test.ts',
   'test/paths/concurrent/oracle.test.ts',
-  'test/paths/paths.test.ts',
   'test/paths/stray-writes.test.ts',
 ];
 /** In the long tier, these run again with a node from another copy of the package (test/support/adapters/test-node.ts). */
 const ADAPTERS = 'src/adapters/**/*.test.ts';
+/** These have cases that only the long tier runs (test/support/long-test.ts). */
+const WITH_LONG_CASES = ROOTS.flatMap((root) =>
+  readdirSync(join(import.meta.dirname, root), { recursive: true, encoding: 'utf8' })
+    .filter((name) => name.endsWith('.test.ts'))
+    .map((name) => `${root}/${name.replaceAll(sep, '/')}`),
+).filter((file) => readFileSync(join(import.meta.dirname, file), 'utf8').includes('/long-test.ts'));
 
 const V8_FLAGS = [
   // Nearly all that tests allocate is garbage at once. With V8's usual heap, collecting it takes long.
@@ -66,7 +74,7 @@ export default defineConfig({
         test: {
           ...SHARED,
           name: 'long',
-          include: [LONG_TESTS, ...(IS_SEARCH ? [] : [...ORACLES, ADAPTERS])],
+          include: [LONG_TESTS, ...(IS_SEARCH ? [] : [...ORACLES, ADAPTERS, ...WITH_LONG_CASES])],
         },
       },
     ],

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 const LOG = 'build/test.log';
-/** Vitest's line for a finished file, such as ` ✓ |short| src/core/log/log.test.ts (2 tests) 87ms`. */
+/** Vitest's line for a finished file, such as ` ✓ |short| src/core/raft/raft.test.ts (2 tests) 87ms`. */
 const FILE_LINE = /^ ([✓❯↓]) (?:\|\w+\| )?(\S+\.test\.ts) \((\d+) test/;
 /** Vitest's heading above the failures. */
 const FAILURES = /^⎯+ (Failed|Unhandled|Startup)/m;

@@ -1,6 +1,7 @@
 import { request } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Answer, TestPort } from '../../test/support/http/port.ts';
+import { longTest } from '../../test/support/long-test.ts';
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 const ENDLESS = 'with recursive c (n) as (select 1 union all select n + 1 from c) select';
@@ -117,7 +118,7 @@ describe('values', () => {
     ]);
   });
 
-  test('of 50 MB are shortened, and show their length', async () => {
+  longTest('of 50 MB are shortened, and show their length', async () => {
     const { statements } = await run('select hex(zeroblob(25000000)); select zeroblob(50000000)');
     const [[text], [blob]] = statements.map(({ rows }: { rows: unknown[][] }) => rows[0]);
     expect(text).toMatchObject({ kind: 'text', length: 50_000_000 });
@@ -148,7 +149,7 @@ test('a failing statement shows the reason, after the results of earlier ones', 
   expect((await run('  -- nothing')).statements).toEqual([]);
 });
 
-test('a thousand tables are listed, with columns, rows and sizes', async () => {
+longTest('a thousand tables are listed, with columns, rows and sizes', async () => {
   const names = Array.from({ length: 1_000 }, (_, i) => `many "${i}" <i>`);
   const sql = names.map((name) => `create table "${name.replaceAll('"', '""')}" (a, b int);`);
   await reading.post('/many/v3/pipeline', {

@@ -7,6 +7,7 @@ import {
   type Row,
   startNode,
 } from '../../dist/index.js';
+import { longTest } from '../support/long-test.ts';
 import { IS_SEARCH, runsOr } from '../support/seeds.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
 import { adapterApis } from './adapters.ts';
@@ -62,11 +63,14 @@ test(
   TIME,
 );
 
-test('BEGIN IMMEDIATE in an open transaction is refused through every interface, as by SQLite', async () => {
-  for (const api of [...nativeApis(node), ...protocolApis(NODE, HTTP), ...adapterApis(node)]) {
-    await compare(api, fresh(), ['begin', 'begin immediate', 'commit'], count);
-  }
-});
+longTest(
+  'BEGIN IMMEDIATE in an open transaction is refused through every interface, as by SQLite',
+  async () => {
+    for (const api of [...nativeApis(node), ...protocolApis(NODE, HTTP), ...adapterApis(node)]) {
+      await compare(api, fresh(), ['begin', 'begin immediate', 'commit'], count);
+    }
+  },
+);
 
 test('OR FAIL keeps the earlier rows through every adapter, unless it settles a lone statement', async () => {
   const update = "update or fail parent set name = 'd' where id >= 1";
@@ -84,32 +88,35 @@ const MISSING = [
   'select "missing" from item',
 ];
 
-test("a missing column in double quotes is not read as a string, except for dqlite's own clients and quorate/sqlite3", async () => {
-  for (const api of [...nativeApis(node), ...protocolApis(NODE, HTTP), ...adapterApis(node)]) {
-    const isLenient = api.name === 'dqlite' || api.name === 'quorate/sqlite3';
-    const db = fresh();
-    await db.executeMultiple(
-      `create table item (id integer primary key, name); insert into item (name) values ('lamp'), ('desk')`,
-    );
-    const session = await api.open(db.name);
-    for (const sql of MISSING) {
-      // Single calls have no transactions that are begun by a text.
-      const begun = await session.run('begin').then(
-        () => true,
-        () => false,
+longTest(
+  "a missing column in double quotes is not read as a string, except for dqlite's own clients and quorate/sqlite3",
+  async () => {
+    for (const api of [...nativeApis(node), ...protocolApis(NODE, HTTP), ...adapterApis(node)]) {
+      const isLenient = api.name === 'dqlite' || api.name === 'quorate/sqlite3';
+      const db = fresh();
+      await db.executeMultiple(
+        `create table item (id integer primary key, name); insert into item (name) values ('lamp'), ('desk')`,
       );
-      for (const isWithin of begun ? [true, false] : [false]) {
-        const answer = await session.run(sql).catch((error: Error) => error.message);
-        if (isWithin) await session.run('rollback');
-        if (isLenient) expect(answer).toMatchObject({ rows: expect.anything() });
-        else expect(`${api.name}: ${answer}`).toContain('no such column: "missing" - ');
+      const session = await api.open(db.name);
+      for (const sql of MISSING) {
+        // Single calls have no transactions that are begun by a text.
+        const begun = await session.run('begin').then(
+          () => true,
+          () => false,
+        );
+        for (const isWithin of begun ? [true, false] : [false]) {
+          const answer = await session.run(sql).catch((error: Error) => error.message);
+          if (isWithin) await session.run('rollback');
+          if (isLenient) expect(answer).toMatchObject({ rows: expect.anything() });
+          else expect(`${api.name}: ${answer}`).toContain('no such column: "missing" - ');
+        }
       }
+      await session.close();
+      const left = await db.query('select count(*) as n from item');
+      expect([api.name, left[0].n]).toEqual([api.name, isLenient ? 1 : 2]);
     }
-    await session.close();
-    const left = await db.query('select count(*) as n from item');
-    expect([api.name, left[0].n]).toEqual([api.name, isLenient ? 1 : 2]);
-  }
-});
+  },
+);
 
 test('a missing column is not read as a string in local reads, prepared statements and scripts either', async () => {
   const db = fresh();

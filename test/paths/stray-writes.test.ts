@@ -10,6 +10,7 @@ import {
   SeededRandom,
   withResolvers,
 } from '../../src/common/base/index.ts';
+import { longTest } from '../support/long-test.ts';
 import { picker } from '../support/picker.ts';
 import { IS_SHORT_TIER, runsOr } from '../support/seeds.ts';
 import { Stack } from './stack.ts';
@@ -214,7 +215,7 @@ test('a callback that never ends does not fail the writes of other requests', as
   expect(await names(db)).toEqual(['other']);
 });
 
-test.each(['database', 'connection', 'deferred transaction'])(
+longTest.each(['database', 'connection', 'deferred transaction'])(
   'writes on a %s stay in order while the slow callback that has started them ends',
   async (kind) => {
     const db = stack.clients[0].database('d');
@@ -240,7 +241,7 @@ test.each(['database', 'connection', 'deferred transaction'])(
   },
 );
 
-test.each(['execute', 'stream', 'script', 'transaction', 'deferred'])(
+longTest.each(['execute', 'stream', 'script', 'transaction', 'deferred'])(
   'a held write is not overtaken by a later one of its handle (%s), but by a read',
   async (way) => {
     const db = stack.clients[0].database('d');
@@ -260,7 +261,7 @@ test.each(['execute', 'stream', 'script', 'transaction', 'deferred'])(
   },
 );
 
-test.each(['connection', 'deferred transaction'])(
+longTest.each(['connection', 'deferred transaction'])(
   'a read on a %s does not overtake a write that is held back',
   async (kind) => {
     const db = stack.clients[0].database('d');
@@ -279,7 +280,7 @@ test.each(['connection', 'deferred transaction'])(
   },
 );
 
-test.each([
+longTest.each([
   ['sends statements', undefined, (tx: Transaction) => tx.query('select 1')],
   ['has a longer idleMs', 30_000, () => undefined],
 ])('a write waits for a long transaction that %s', async (_, idleMs, step) => {
@@ -301,16 +302,19 @@ const ENDS: Record<string, (tx: Transaction) => Promise<unknown>> = {
     tx.execute('insert or rollback into log (id) values (1), (1)').catch(() => tx.rollback()),
 };
 
-test.each(Object.keys(ENDS))('a callback may await writes after %s has ended it', async (end) => {
-  const db = stack.clients[0].database('d');
-  const transaction = db.transaction(async (tx) => {
-    const before = db.execute(insert('before'));
-    await ENDS[end](tx);
-    await Promise.all([before, db.execute(insert('after'))]);
-  });
-  await stack.run(transaction.catch(() => undefined));
-  expect(await names(db)).toEqual(['before', 'after']);
-});
+longTest.each(Object.keys(ENDS))(
+  'a callback may await writes after %s has ended it',
+  async (end) => {
+    const db = stack.clients[0].database('d');
+    const transaction = db.transaction(async (tx) => {
+      const before = db.execute(insert('before'));
+      await ENDS[end](tx);
+      await Promise.all([before, db.execute(insert('after'))]);
+    });
+    await stack.run(transaction.catch(() => undefined));
+    expect(await names(db)).toEqual(['before', 'after']);
+  },
+);
 
 test('a write does not commit without a transaction that was lost unnoticed', async () => {
   const db = stack.clients[0].database('d');
@@ -337,7 +341,7 @@ test('a write that times out while it is held back names the cause, and is never
   expect(await names(db)).toEqual([]);
 });
 
-test.each(Object.keys(GIVING_UP))(
+longTest.each(Object.keys(GIVING_UP))(
   'after one write of Promise.all has failed with %s, the other does not commit alone',
   async (code) => {
     const db = stack.clients[0].database('d');

@@ -335,7 +335,7 @@ export const backups = [
         'stampCommitTime(command, this.#proposedMs); this.sawCommand(command);',
       ],
     ],
-    directed: ['core/node/log-format/log-format.test.ts', 'only proposed'],
+    directed: ['core/node/log-format/log-format.long.test.ts', 'only proposed'],
   },
   {
     name: 'backups-remove-a-damaged-one-at-once',

@@ -42,6 +42,6 @@ export const coordination = [
         'if (name !== SCHEMA && index % 5 !== 0 && roots',
       ],
     ],
-    fallback: ['core/machine/reader/changed-tables.test.ts', 'no change is left out'],
+    fallback: ['core/machine/reader/changed-tables.long.test.ts', 'no change is left out'],
   },
 ];

@@ -1,7 +1,7 @@
 // Deliberate bugs in log format 2: its gate, its commit times, and deltas that do not fit.
 
 const format = 'core/node/log-format/log-format.ts';
-const formatTest = 'core/node/log-format/log-format.test.ts';
+const formatTest = 'core/node/log-format/log-format.long.test.ts';
 const repairTest = 'core/node/log-format/repair.test.ts';
 const clientTest = 'core/node/requests/client-loan.test.ts';
 const pending = 'core/node/requests/pending-request.ts';

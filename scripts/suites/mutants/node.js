@@ -262,7 +262,7 @@ export const node = [
       ],
     ],
     directed: [
-      'core/node/two-clusters.test.ts',
+      'core/node/two-clusters.long.test.ts',
       'the lost members of a cluster that was continued with one voter',
     ],
   },
@@ -291,6 +291,6 @@ export const node = [
         'response.nodeId === 0n',
       ],
     ],
-    directed: ['core/node/two-clusters.test.ts', 'a follower takes no read index from a node'],
+    directed: ['core/node/two-clusters.long.test.ts', 'a follower takes no read index from a node'],
   },
 ];

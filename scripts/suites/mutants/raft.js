@@ -166,7 +166,7 @@ export const raft = [
     name: 'lease-with-a-c-node',
     rule: 'M7',
     patches: [['core/node/reads/read-state-writer.ts', 'otherMembers.allQuorate', 'true']],
-    directed: ['core/node/reads/read-lease.test.ts', 'no member may be a C node'],
+    directed: ['core/node/reads/read-lease.long.test.ts', 'no member may be a C node'],
   },
   {
     name: 'memory-lets-go-of-what-is-not-durable',

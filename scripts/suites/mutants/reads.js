@@ -210,7 +210,7 @@ export const reads = [
     patches: [
       ['core/node/reads/read-lease.ts', 'const USED_SHARE = 2 / 3;', 'const USED_SHARE = 1;'],
     ],
-    fallback: ['core/node/reads/read-lease.test.ts', 'ends before the promise'],
+    fallback: ['core/node/reads/read-lease.long.test.ts', 'ends before the promise'],
   },
   {
     name: 'reads-lease-outlasts-its-term',

@@ -25,7 +25,7 @@ export const swarm = [
     name: 'aborted-transaction-keeps-its-ticket',
     rule: 'HELD',
     patches: [['common/drafts/draft-script.ts', 'number: this.#ticket,', 'number: 0,']],
-    directed: ['test/paths/concurrent/aborts.test.ts', 'gives its ticket back'],
+    directed: ['test/paths/concurrent/aborts.long.test.ts', 'gives its ticket back'],
   },
   {
     name: 'listener-waits-for-a-second-connection',

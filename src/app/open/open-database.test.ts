@@ -12,6 +12,7 @@ import { createClient } from '../../../dist/adapters/libsql/index.js';
 import { PrismaQuorate } from '../../../dist/adapters/prisma/index.js';
 import { schemaAccess } from '../../../dist/client/index.js';
 import { type Database, openDatabase } from '../../../dist/index.js';
+import { longTest } from '../../../test/support/long-test.ts';
 import { freePort } from '../../../test/support/processes/processes.ts';
 import { directoryForFile, directoryForTest } from '../../../test/support/temporary-directory.ts';
 
@@ -78,7 +79,7 @@ test.for([undefined, 'production', 'staging'])(
   },
 );
 
-test('data and backups may lie beside a build of Next.js, but not inside it', async () => {
+longTest('data and backups may lie beside a build of Next.js, but not inside it', async () => {
   const project = directoryForTest('project');
   const inside = join(project, '.next/standalone');
   mkdirSync(inside, { recursive: true });

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { hasSqlite3 } from '../../../test/support/engine-pair.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { encryptedBytes } from '../storage/encrypted-files.ts';
 import { openDatabaseFile } from './database-file.ts';
@@ -58,7 +59,7 @@ test.each([
 });
 
 describe.skipIf(!hasSqlite3)('the command in the message makes a usable copy', () => {
-  test.each([
+  longTest.each([
     ["Ada's UTF-16.db", "pragma encoding = 'UTF-16';"],
     [
       'UTF-16be.db',

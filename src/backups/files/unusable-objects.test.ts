@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { hasSqlite3 } from '../../../test/support/engine-pair.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { openDatabaseFile } from './database-file.ts';
 import { refuseUnusableObjects } from './unusable-objects.ts';
@@ -94,7 +95,7 @@ describe.skipIf(!hasSqlite3)('a file made by the sqlite3 program', () => {
     await file.close();
   });
 
-  it('may have a schema of many pages, and definitions longer than a page', async () => {
+  longTest('may have a schema of many pages, and definitions longer than a page', async () => {
     const tables = Array.from(
       { length: 500 },
       (_, i) => `CREATE TABLE t${i}(a, b /* ${'x'.repeat(i * 40)} */);`,

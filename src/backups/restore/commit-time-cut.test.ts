@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { longTest } from '../../../test/support/long-test.ts';
 import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { must, term } from '../../common/base/index.ts';
 import { encodeFrames, stampCommitTime } from '../../common/wire/index.ts';
@@ -74,22 +75,25 @@ const stuckAt = (commit: number, ...times: number[]): Write[] =>
 const PER_FILE = [1, 2, 100];
 const ENDS_EARLIER = expect.stringContaining('ends before the requested time');
 
-test('a restore has exactly the writes committed by its time, whenever they were archived (WHEN)', async () => {
-  const times = fc.array(fc.integer({ min: 5, max: 60 }), { minLength: 1, maxLength: 12 });
-  const second = fc.integer({ min: 2, max: 70 });
-  const skew = fc.constantFrom(-2.5, 0.5, 600.5);
-  const perFile = fc.constantFrom(...PER_FILE);
-  await fc.assert(
-    fc.asyncProperty(times, second, second, skew, perFile, async (all, at, outage, ahead, n) => {
-      const writes = all
-        .toSorted((one, other) => one - other)
-        .map((time): Write => (time < outage ? [time, time + ahead] : [time, 900, 0]));
-      const stopAt = archive(writes, n, { all: { commitMs: 1_000 } });
-      const notes = writes.every(([, archived]) => archived < at) ? [ENDS_EARLIER] : [];
-      expect(await stopAt(at)).toEqual([all.filter((time) => time <= at).length, ...notes]);
-    }),
-  );
-});
+longTest(
+  'a restore has exactly the writes committed by its time, whenever they were archived (WHEN)',
+  async () => {
+    const times = fc.array(fc.integer({ min: 5, max: 60 }), { minLength: 1, maxLength: 12 });
+    const second = fc.integer({ min: 2, max: 70 });
+    const skew = fc.constantFrom(-2.5, 0.5, 600.5);
+    const perFile = fc.constantFrom(...PER_FILE);
+    await fc.assert(
+      fc.asyncProperty(times, second, second, skew, perFile, async (all, at, outage, ahead, n) => {
+        const writes = all
+          .toSorted((one, other) => one - other)
+          .map((time): Write => (time < outage ? [time, time + ahead] : [time, 900, 0]));
+        const stopAt = archive(writes, n, { all: { commitMs: 1_000 } });
+        const notes = writes.every(([, archived]) => archived < at) ? [ENDS_EARLIER] : [];
+        expect(await stopAt(at)).toEqual([all.filter((time) => time <= at).length, ...notes]);
+      }),
+    );
+  },
+);
 
 test.each(PER_FILE)('a time that a clock has shown twice means the first (%i)', async (n) => {
   const stopAt = archive(

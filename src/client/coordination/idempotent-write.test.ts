@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { longTest } from '../../../test/support/long-test.ts';
 import { story } from '../../../test/support/migrations/copies.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import { outcomeUnknown } from '../call-errors.ts';
@@ -59,7 +60,7 @@ test('a key that belongs to another write, or cannot be used, is an error', () =
     await database.execute(insert, [3], { key: 'y' });
   }));
 
-test('no write is lost or doubled when leaders die, and none has an unknown outcome', () =>
+longTest('no write is lost or doubled when leaders die, and none has an unknown outcome', () =>
   story(83, async (world) => {
     const database = world.client('a').database('app');
     await database.execute(TABLE);
@@ -81,7 +82,8 @@ test('no write is lost or doubled when leaders die, and none has an unknown outc
     await killer;
     const rows = await database.query('select amount from paid order by amount');
     expect(rows.map(({ amount }) => amount)).toEqual(Array.from({ length: 300 }, (_, i) => i));
-  }));
+  }),
+);
 
 test('the next holder of a lock can repeat a write with a key, also with bigints for numbers or reordered names', () =>
   story(84, async (world) => {

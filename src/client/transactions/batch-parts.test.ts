@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { longTest } from '../../../test/support/long-test.ts';
 import { startSingleDatabase } from '../../../test/support/single-database.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { toStatements } from '../rows/values.ts';
@@ -71,7 +72,7 @@ async function oneByOne(tx: Transaction, statements: BatchStatement[]): Promise<
   return results;
 }
 
-test('a batch gives the same answers as its statements one by one', async () => {
+longTest('a batch gives the same answers as its statements one by one', async () => {
   const id = fc.integer({ min: 2, max: 60 });
   const text = fc.constantFrom('a', 'b', 'ü', null, 1.5, 2n ** 60n);
   const statement = fc.oneof(

@@ -9,6 +9,7 @@ import {
   rows,
   testEngine,
 } from '../../../test/support/engine-pair.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { PAGE_SIZE_BYTES, SeededRandom } from '../../common/base/index.ts';
 import { PageStore, SlotArena } from '../pages/index.ts';
 
@@ -160,7 +161,7 @@ describe('what SQLite can do, replicated byte for byte', () => {
     expectSound(k);
   });
 
-  test('a blob of many overflow pages', () => {
+  longTest('a blob of many overflow pages', () => {
     const k = new EnginePair();
     k.write('create table t(a integer primary key, b blob)');
     k.write('insert into t values(1, randomblob(5000000))');

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { codeOf, dump, EnginePair, one, rows } from '../../../test/support/engine-pair.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 
 const FILL = (count: number, bytes = 100): string =>
   `with recursive c(x) as (select 1 union all select x+1 from c where x<${count})
@@ -194,7 +195,7 @@ describe('transactions', () => {
     expectSound(k);
   });
 
-  test('a large transaction, with an index and a cache that spills, and its rollback', () => {
+  longTest('a large transaction, with an index and a cache that spills, and its rollback', () => {
     const k = new EnginePair({}, { cachePages: 50 });
     const db = k.writer;
     k.write('create table t(a integer primary key, b text); create index i on t(b)');
@@ -410,7 +411,7 @@ describe('transactions that are not replicated yet', () => {
 });
 
 describe('random operations against a model', () => {
-  test('two writers, two readers, seals, publishes, reverts (E2)', () => {
+  longTest('two writers, two readers, seals, publishes, reverts (E2)', () => {
     const k = withTable();
     k.write('create index i on t(b)');
     let seed = 42;

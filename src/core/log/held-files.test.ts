@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { LogDriver } from '../../../test/support/log/log-driver.ts';
 import { EVERYTHING } from '../../../test/support/log/scenarios.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { type Clock, logIndex, randomBelow, SeededRandom } from '../../common/base/index.ts';
 
 /** A clock on which every pause ends at once, after `onPause` has seen the time that has passed in all. */
@@ -42,7 +43,7 @@ async function withHistory(disk: SimulatedDisk): Promise<LogDriver> {
 }
 
 describe('files that another program holds', () => {
-  it('only delay the log, at whichever call they are taken', async () => {
+  longTest('only delay the log, at whichever call they are taken', async () => {
     for (let call = 1, isOver = false; !isOver; call++) {
       let release = (): void => undefined;
       const clock = hastyClock((nowMs) => nowMs > 2000 && release());
@@ -110,22 +111,25 @@ describe('files that another program holds', () => {
   });
 });
 
-it('loses nothing in a power loss, whichever old files could not be removed (L3, L14)', async () => {
-  for (let seed = 1; seed <= 60; seed++) {
-    const random = new SeededRandom(seed);
-    const disk = new SimulatedDisk({ random });
-    const driver = await withHistory(disk);
-    const crashAt = disk.calls + 1 + randomBelow(random, 300);
-    disk.setFault(({ kind, name, number }) => {
-      if (number === crashAt) return { kind: 'crash-after' };
-      const isOld = kind === 'remove' && /^(\d|snapshot-)/.test(name);
-      return isOld && random.float() < 0.3 ? { kind: 'error', code: 'EIO' } : undefined;
-    });
-    const work = async (): Promise<never> => {
-      for (;;) await grow(driver);
-    };
-    await expect(work()).rejects.toThrow('the simulated process is dead');
-    disk.setFault(undefined);
-    await (await LogDriver.open(disk, driver)).close();
-  }
-});
+longTest(
+  'loses nothing in a power loss, whichever old files could not be removed (L3, L14)',
+  async () => {
+    for (let seed = 1; seed <= 60; seed++) {
+      const random = new SeededRandom(seed);
+      const disk = new SimulatedDisk({ random });
+      const driver = await withHistory(disk);
+      const crashAt = disk.calls + 1 + randomBelow(random, 300);
+      disk.setFault(({ kind, name, number }) => {
+        if (number === crashAt) return { kind: 'crash-after' };
+        const isOld = kind === 'remove' && /^(\d|snapshot-)/.test(name);
+        return isOld && random.float() < 0.3 ? { kind: 'error', code: 'EIO' } : undefined;
+      });
+      const work = async (): Promise<never> => {
+        for (;;) await grow(driver);
+      };
+      await expect(work()).rejects.toThrow('the simulated process is dead');
+      disk.setFault(undefined);
+      await (await LogDriver.open(disk, driver)).close();
+    }
+  },
+);

@@ -12,7 +12,7 @@ import {
 
 /*
  * Exchanges recorded from C 1.18.6. The fake node gives the recorded answers, so this checks the session: framing,
- * order, ids, checks, codes and texts. golden-node.test.ts checks the SQL.
+ * order, ids, checks, codes and texts. golden-node.long.test.ts checks the SQL.
  */
 
 interface Exchange {

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { longTest } from '../../../test/support/long-test.ts';
 import { scratchFailure } from '../../host/index.ts';
 import { defineMigrations } from '../define.ts';
 import { rebuildTable } from '../rebuild.ts';
@@ -191,24 +192,32 @@ it.each([
 const REAL_TABLE = `pragma foreign_keys = on; create table p(id integer primary key);
   create table t(id integer primary key, a text not null); insert into t values (1, 'paid')`;
 
-it('C2 is reported exactly if a database with the real table and a row refuses the column', () =>
-  fc.assert(
-    fc.property(
-      fc.constantFrom('', 'text', 'integer', 'text collate nocase'),
-      fc.shuffledSubarray(['not null', 'references p on delete set default', 'unique'], {
-        maxLength: 2,
-      }),
-      fc.constantFrom('', 'null', '0', "'1'", "'A'", '(-1)', '(1 + 1)', 'current_date'),
-      fc.constantFrom('1', 'n > 0', "n in ('a')", 'n is not null', "typeof(n) = 'text'"),
-      (type, constraints, value, check) => {
-        const definition = [type, ...constraints, value && `default ${value}`, `check (${check})`];
-        const alter = `alter table t add column n ${definition.join(' ')}`;
-        const isRefused = scratchFailure(REAL_TABLE, alter) !== undefined;
-        expect(codes(alter)).toEqual(isRefused ? ['C2 error'] : []);
-      },
+longTest(
+  'C2 is reported exactly if a database with the real table and a row refuses the column',
+  () =>
+    fc.assert(
+      fc.property(
+        fc.constantFrom('', 'text', 'integer', 'text collate nocase'),
+        fc.shuffledSubarray(['not null', 'references p on delete set default', 'unique'], {
+          maxLength: 2,
+        }),
+        fc.constantFrom('', 'null', '0', "'1'", "'A'", '(-1)', '(1 + 1)', 'current_date'),
+        fc.constantFrom('1', 'n > 0', "n in ('a')", 'n is not null', "typeof(n) = 'text'"),
+        (type, constraints, value, check) => {
+          const definition = [
+            type,
+            ...constraints,
+            value && `default ${value}`,
+            `check (${check})`,
+          ];
+          const alter = `alter table t add column n ${definition.join(' ')}`;
+          const isRefused = scratchFailure(REAL_TABLE, alter) !== undefined;
+          expect(codes(alter)).toEqual(isRefused ? ['C2 error'] : []);
+        },
+      ),
+      { numRuns: 200 },
     ),
-    { numRuns: 200 },
-  ));
+);
 
 it('O3: one finding for all migrations without a kind', () => {
   const entries = ['1', '2', '3'].map((name) => sqlMigration(name, `create table t${name}(a)`));

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import type { Database } from '../../client/index.ts';
 import { codeMigration, defineMigrations, nodeTask, sqlMigration } from '../index.ts';
@@ -20,49 +21,52 @@ async function tasks(database: Database): Promise<unknown[]> {
   return rows.map(({ name, node }) => `${name} ${node}`);
 }
 
-test('a task runs once on each node, and again after a crash in the middle, while the contract that depends on it waits', () =>
-  story(41, async (world) => {
-    const ids = await memberIds(world);
-    const runs: string[] = [];
-    let crashing = true;
-    const task = nodeTask('0002_cache', {
-      once: 'node',
-      run: async ({ node, database }) => {
-        runs.push(node);
-        expect(await database.query('select x from a')).toEqual([]);
-        // The second node never comes to the end.
-        if (node === ids[1] && crashing) await new Promise(() => undefined);
-      },
-    });
-    const migrations = defineMigrations({ entries: [TABLE, task, DROP] });
-    const copies = ids.map((id) => new Copy(world, id, migrations, {}, 'node'));
-    await Promise.all(copies.map(({ schema }) => schema.ready()));
-    const [first, second] = copies;
-    await until(world, 'the block', () => first.count('blocked') > 0 && first.count('task') > 0);
-    await world.sleep(10_000);
-    expect(await tasks(first.database)).toEqual(
-      [ids[0], ids[2]].map((id) => `0002_cache ${id}`).sort(),
-    );
-    const blocked = first.events.findLast(({ kind }) => kind === 'blocked');
-    expect(blocked).toMatchObject({
-      error: {
-        code: 'MIGRATION_BLOCKED',
-        message: expect.stringMatching(
-          `is waiting for node-${ids[1]}:.*: the task 0002_cache has not finished`,
-        ),
-      },
-    });
-    expect(first.schema.reports[0]?.pending).toEqual(['0003']);
-    const [{ waits }] = await first.schema.plan();
-    expect(waits).toMatchObject([{ obstacle: 'task', participants: [{ id: ids[1] }] }]);
-    // The second copy dies without leaving, and starts again.
-    crashing = false;
-    const again = new Copy(world, ids[1] ?? '', migrations, {}, 'node');
-    await again.schema.ready();
-    await until(world, 'the contract', () => again.schema.reports[0]?.pending.length === 0);
-    expect(runs.sort()).toEqual([...ids, ids[1]].sort());
-    expect(second.count('task')).toBe(0);
-  }));
+longTest(
+  'a task runs once on each node, and again after a crash in the middle, while the contract that depends on it waits',
+  () =>
+    story(41, async (world) => {
+      const ids = await memberIds(world);
+      const runs: string[] = [];
+      let crashing = true;
+      const task = nodeTask('0002_cache', {
+        once: 'node',
+        run: async ({ node, database }) => {
+          runs.push(node);
+          expect(await database.query('select x from a')).toEqual([]);
+          // The second node never comes to the end.
+          if (node === ids[1] && crashing) await new Promise(() => undefined);
+        },
+      });
+      const migrations = defineMigrations({ entries: [TABLE, task, DROP] });
+      const copies = ids.map((id) => new Copy(world, id, migrations, {}, 'node'));
+      await Promise.all(copies.map(({ schema }) => schema.ready()));
+      const [first, second] = copies;
+      await until(world, 'the block', () => first.count('blocked') > 0 && first.count('task') > 0);
+      await world.sleep(10_000);
+      expect(await tasks(first.database)).toEqual(
+        [ids[0], ids[2]].map((id) => `0002_cache ${id}`).sort(),
+      );
+      const blocked = first.events.findLast(({ kind }) => kind === 'blocked');
+      expect(blocked).toMatchObject({
+        error: {
+          code: 'MIGRATION_BLOCKED',
+          message: expect.stringMatching(
+            `is waiting for node-${ids[1]}:.*: the task 0002_cache has not finished`,
+          ),
+        },
+      });
+      expect(first.schema.reports[0]?.pending).toEqual(['0003']);
+      const [{ waits }] = await first.schema.plan();
+      expect(waits).toMatchObject([{ obstacle: 'task', participants: [{ id: ids[1] }] }]);
+      // The second copy dies without leaving, and starts again.
+      crashing = false;
+      const again = new Copy(world, ids[1] ?? '', migrations, {}, 'node');
+      await again.schema.ready();
+      await until(world, 'the contract', () => again.schema.reports[0]?.pending.length === 0);
+      expect(runs.sort()).toEqual([...ids, ids[1]].sort());
+      expect(second.count('task')).toBe(0);
+    }),
+);
 
 test('a failing task is reported and tried again; one for the whole cluster runs once; clients run none of the tasks for nodes', () =>
   story(42, async (world) => {
@@ -93,7 +97,7 @@ test('a failing task is reported and tried again; one for the whole cluster runs
     expect(String(told[0] && 'error' in told[0] && told[0].error)).toMatch(/no space/);
   }));
 
-test('a crashing hook after a migration does not undo it, is reported and runs again', () =>
+longTest('a crashing hook after a migration does not undo it, is reported and runs again', () =>
   story(43, async (world) => {
     const seen: string[] = [];
     let failing = true;
@@ -133,7 +137,8 @@ test('a crashing hook after a migration does not undo it, is reported and runs a
     expect(seen.filter((name) => name === 'afterAll').length).toBe(1);
     expect(seen.filter((name) => name === 'onReady').length).toBe(1);
     expect(seen.filter((name) => name === 'before').length).toBe(1);
-  }));
+  }),
+);
 
 test('nothing is applied while the hook before it fails', () =>
   story(44, async (world) => {
@@ -181,34 +186,37 @@ test('hanging code is rolled back, and others continue to write', () =>
     expect(rest).toMatchObject([{ kind: 'committed', name: '0002' }]);
   }));
 
-test('code that was too slow is rolled back and tried again any number of times; the hook of an earlier migration still runs', () =>
-  story(46, async (world) => {
-    let after = 0;
-    let attempts = 0;
-    const hooked = { ...TABLE, hooks: { after: () => void after++ } };
-    const code = codeMigration('0002', {
-      kind: 'expand',
-      revision: 1,
-      idleMs: 1_000,
-      stallMs: 20_000,
-      run: async (tx) => {
-        await tx.execute('create table b (z)');
-        if (++attempts < 4) await world.sleep(3_000);
-        await tx.execute('insert into b values (1)');
-      },
-    });
-    const copy = new Copy(world, 'a', defineMigrations({ entries: [hooked, code] }));
-    await until(world, 'the failure', () => copy.count('failed') > 0);
-    const failed = copy.events.find(({ kind }) => kind === 'failed');
-    expect(failed).toMatchObject({
-      error: { code: 'MIGRATION_STALL', message: expect.stringContaining('idle') },
-    });
-    await world.sleep(2_000);
-    expect(after).toBe(1);
-    await until(world, 'an attempt after three', () => attempts === 4);
-    expect(copy.count('stuck')).toBe(0);
-    await copy.schema.ready();
-  }));
+longTest(
+  'code that was too slow is rolled back and tried again any number of times; the hook of an earlier migration still runs',
+  () =>
+    story(46, async (world) => {
+      let after = 0;
+      let attempts = 0;
+      const hooked = { ...TABLE, hooks: { after: () => void after++ } };
+      const code = codeMigration('0002', {
+        kind: 'expand',
+        revision: 1,
+        idleMs: 1_000,
+        stallMs: 20_000,
+        run: async (tx) => {
+          await tx.execute('create table b (z)');
+          if (++attempts < 4) await world.sleep(3_000);
+          await tx.execute('insert into b values (1)');
+        },
+      });
+      const copy = new Copy(world, 'a', defineMigrations({ entries: [hooked, code] }));
+      await until(world, 'the failure', () => copy.count('failed') > 0);
+      const failed = copy.events.find(({ kind }) => kind === 'failed');
+      expect(failed).toMatchObject({
+        error: { code: 'MIGRATION_STALL', message: expect.stringContaining('idle') },
+      });
+      await world.sleep(2_000);
+      expect(after).toBe(1);
+      await until(world, 'an attempt after three', () => attempts === 4);
+      expect(copy.count('stuck')).toBe(0);
+      await copy.schema.ready();
+    }),
+);
 
 test.each([
   [

@@ -8,7 +8,7 @@ import { Stack } from '../stack.ts';
 import { History } from './history.ts';
 import { generateSchema } from './programs.ts';
 
-const SEEDS = seedsOr(9, 2);
+const SEEDS = seedsOr(9, 1);
 
 /** Where drafts run: on the application's thread, on the consensus thread, or only on readers. */
 const PATHS: FastPath[][] = [

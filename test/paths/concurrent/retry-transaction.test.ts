@@ -4,6 +4,7 @@ import type { Transaction } from '../../../src/client/index.ts';
 import { retryTransaction } from '../../../src/client/public.ts';
 import { QuorateError, quorateErrorOf } from '../../../src/common/base/index.ts';
 import { conflict } from '../../../src/common/drafts/index.ts';
+import { longTest } from '../../support/long-test.ts';
 import { Stack } from '../stack.ts';
 
 const CONFLICT = conflict('the test says so');
@@ -86,7 +87,7 @@ test('an error that is not transient ends the attempts', async () => {
   expect(runs).toBe(1);
 });
 
-test('a commit whose answer is lost is never doubled', async () => {
+longTest('a commit whose answer is lost is never doubled', async () => {
   const outcomes = new Set<unknown>();
   for (let at = 0; at < 30; at++) {
     const run = () => shop.transaction((tx) => tx.execute('insert into t values (?)', [at]));
@@ -145,7 +146,7 @@ test('a transaction that shows the time and pauses for over a second runs only t
   }
 });
 
-test('orders that show milliseconds do not hold the write lock while they wait', async () => {
+longTest('orders that show milliseconds do not hold the write lock while they wait', async () => {
   const work = (tx: Transaction) =>
     tx
       .query('select 1')

@@ -8,6 +8,7 @@ import {
   startShellWorld,
 } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
+import { longTest } from '../../../../test/support/long-test.ts';
 import { directoryForFile } from '../../../../test/support/temporary-directory.ts';
 import { CsvReader } from '../csv/csv-reader.ts';
 
@@ -45,7 +46,7 @@ const ROWS = 'id,name,price\n1,Zoë,1.5\n2,"a, ""b""\nc",2\n';
 const WANTED = { text: '1|Zoë|1.5\n2|a, "b"\nc|2.0\n0\n', error: '' };
 const utf16 = (text: string): Buffer => Buffer.from(`\ufeff${text}`, 'utf16le');
 
-test.each<[string, string | Uint8Array]>([
+longTest.each<[string, string | Uint8Array]>([
   ['as it should be', ROWS],
   ['a byte-order mark', `\ufeff${ROWS}`],
   ['UTF-16', utf16(ROWS)],
@@ -67,7 +68,7 @@ test.each<[string, string | Uint8Array]>([
   expect(await load(content)).toEqual(WANTED);
 });
 
-test.each<[string, string | Uint8Array, RegExp]>([
+longTest.each<[string, string | Uint8Array, RegExp]>([
   [
     'Windows-1252',
     Buffer.from(ROWS, 'latin1'),
@@ -119,7 +120,7 @@ test('refused files can be read with the option that the message names', async (
   expect(await world.run('latin', script)).toEqual(WANTED);
 });
 
-test.each<[string, string, string]>([
+longTest.each<[string, string, string]>([
   ['INTEGER', '9223372036854775807', 'integer|9223372036854775807'],
   ['INTEGER', '9007199254740993.0', ''],
   ['DECIMAL(20,9)', '1234567890.123456789', ''],
@@ -167,7 +168,7 @@ const TITLES = [
   ['tt4', 'a 5" pipe', 'Drama'],
 ];
 
-test.each(['\t', ';', '|'])(
+longTest.each(['\t', ';', '|'])(
   'texts that begin with a quote are stored unchanged, between %j',
   async (separator) => {
     const lines = TITLES.map((row) => `${row.join(separator)}\n`);
@@ -181,7 +182,7 @@ test.each(['\t', ';', '|'])(
   },
 );
 
-test.each<[string, string, RegExp]>([
+longTest.each<[string, string, RegExp]>([
   [
     'a cell in quotes, then a quote in a text',
     'a\tb\n"x"\t1\n"y" z\t2\n',
@@ -238,7 +239,7 @@ test('quotes have the same meaning however the file is split into chunks', () =>
   }
 });
 
-test.each<[string, string, string]>([
+longTest.each<[string, string, string]>([
   ['BOOLEAN', 'TRUE,false,t,F,Yes,no,on,off,1,0', '1,0,1,0,1,0,1,0,1,0'],
   ['INTEGER', 'TRUE,False, true ,1,0', '1,0,1,1,0'],
   ['TINYINT(1)', 'true,FALSE', '1,0'],
@@ -289,7 +290,7 @@ test('a separator of several characters, which results may have, is refused', as
   expect(await world.run(`i${databases}`, again)).toEqual(wanted);
 });
 
-test.each(['\t', ';', '|'])('%j between quotes is no separator', async (sign) => {
+longTest.each(['\t', ';', '|'])('%j between quotes is no separator', async (sign) => {
   writeFileSync(path, `"lamp${sign} blue",5\n"chair${sign} red",7\n`);
   const script = `create table t(a text, b);\n.import "${path}" t\n.mode csv\nselect * from t;`;
   const text = `a,b\nlamp${sign} blue,5\nchair${sign} red,7\n`;
@@ -357,7 +358,7 @@ test('with --null an empty cell is NULL, and a quoted empty string is not', asyn
   expect(await world.run(`i${++databases}`, script)).toEqual(wanted);
 });
 
-test.each([10, 9000])('in a file of %i rows, each may refer to a later one', async (rows) => {
+longTest.each([10, 9000])('in a file of %i rows, each may refer to a later one', async (rows) => {
   const table = 'create table person(id integer primary key, boss integer references person);';
   const lines = Array.from({ length: rows }, (_, i) => `${i + 1},${i + 1 < rows ? i + 2 : ''}`);
   writeFileSync(path, `id,boss\n${lines.join('\n')}\n`);
@@ -373,7 +374,7 @@ test.each([10, 9000])('in a file of %i rows, each may refer to a later one', asy
   expect((await world.run(`i${++databases}`, inside)).error).toContain(row);
 });
 
-test.each<[string, string, string]>([
+longTest.each<[string, string, string]>([
   ['STRING', '007', ''],
   ['STRING', '+4930', ''],
   ['STRING', '1.10', ''],
@@ -461,7 +462,7 @@ test('the encoding can be given with the file, and applies only to that file', a
   expect((await load(latin, '--encoding klingon')).error).toContain('unknown encoding "klingon"');
 });
 
-test.each([
+longTest.each([
   ["x'0000803f'", 'dimensions are different: 1 != 2'],
   ['', "must start with '['"],
 ])('an error names the column of the wrong vector %j', async (cell, message) => {
@@ -476,7 +477,7 @@ const KEYS = `create table kind(id integer primary key); insert into kind values
 create table item(id integer primary key, name unique on conflict fail, maker references kind, kind references kind,
   owner integer references kind deferrable initially deferred, code unique on conflict rollback);`;
 
-test.each<[string, string, string]>([
+longTest.each<[string, string, string]>([
   [
     'a word as id',
     'x,n,1,1,1,c',

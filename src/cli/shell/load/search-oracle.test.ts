@@ -7,6 +7,7 @@ import {
 } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
 import { knownFault } from '../../../../test/support/known-fault.ts';
+import { longTest } from '../../../../test/support/long-test.ts';
 import { picker } from '../../../../test/support/picker.ts';
 import { seedsOr } from '../../../../test/support/seeds.ts';
 import { SeededRandom } from '../../../common/base/index.ts';
@@ -142,17 +143,20 @@ test('an index with other words than its table finds what it found in the source
   });
 });
 
-test('a large index can be written to in the transaction that loads it, also beside a vector index', async () => {
-  const many = `WITH RECURSIVE n(i) AS (SELECT 3 UNION ALL SELECT i + 1 FROM n WHERE i < 3000)
+longTest(
+  'a large index can be written to in the transaction that loads it, also beside a vector index',
+  async () => {
+    const many = `WITH RECURSIVE n(i) AS (SELECT 3 UNION ALL SELECT i + 1 FROM n WHERE i < 3000)
     INSERT INTO post SELECT i, hex(i * 7919) || ' ' || hex(-i) || ' ' || hex(i * i * i * i), 0 FROM n;
     CREATE TABLE doc(v F32_BLOB(1)); CREATE INDEX near ON doc(libsql_vector_idx(v));`;
-  const { text } = await world.run('large', `${TABLES}${TRIGGER}${ROWS}${many}\n.dump`);
-  const more = text.replace(/COMMIT;\n$/, "INSERT INTO post VALUES(0, 'fig', 0); COMMIT;");
-  const look = `${searchIn('search')}SELECT rowid FROM search(hex(-2999)); PRAGMA integrity_check;`;
-  const expected = { text: 'apple|1\nfig|0\n2999\nok\n', error: '' };
-  expect(await world.run('large-copy', more + look)).toEqual(expected);
-  expect(await world.run('large-copy', look)).toEqual(expected);
-});
+    const { text } = await world.run('large', `${TABLES}${TRIGGER}${ROWS}${many}\n.dump`);
+    const more = text.replace(/COMMIT;\n$/, "INSERT INTO post VALUES(0, 'fig', 0); COMMIT;");
+    const look = `${searchIn('search')}SELECT rowid FROM search(hex(-2999)); PRAGMA integrity_check;`;
+    const expected = { text: 'apple|1\nfig|0\n2999\nok\n', error: '' };
+    expect(await world.run('large-copy', more + look)).toEqual(expected);
+    expect(await world.run('large-copy', look)).toEqual(expected);
+  },
+);
 
 test('an index loads without a transaction around the dump', async () => {
   const { text } = await world.run('bare', `${TABLES}${TRIGGER}${ROWS}.dump`);
@@ -255,7 +259,7 @@ describe('a table with a text key', () => {
   });
 });
 
-test.each([
+longTest.each([
   ['replaced', "REPLACE INTO post VALUES(1, 'apple', 0)"],
   ['refilled', 'INSERT INTO search(rowid, body) SELECT id, body FROM post WHERE NOT draft'],
   ['unindexed', "INSERT INTO search(search, rowid, body) VALUES('delete', 2, 'banana')"],
@@ -267,7 +271,7 @@ test.each([
   });
 });
 
-test.each([
+longTest.each([
   ['deleted', TABLES, 'DELETE FROM post WHERE id = 1', 'banana|2\n'],
   [
     'moved',

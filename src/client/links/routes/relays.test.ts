@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { endsAtByte } from '../../../../proof/sim/twins/ends-at-byte.ts';
+import { longTest } from '../../../../test/support/long-test.ts';
 import { GATEWAY, RelayingCluster } from '../../../../test/support/node/relaying-cluster.ts';
 import type { Database } from '../../index.ts';
 
@@ -147,7 +148,7 @@ describe("another node at the leader's address on the client's host", () => {
 });
 
 describe('outcomes (S22)', () => {
-  test('a relay that dies at any byte of a write leaves no wrong outcome', async () => {
+  longTest('a relay that dies at any byte of a write leaves no wrong outcome', async () => {
     const cluster = await RelayingCluster.started();
     const seen = new Set<string>();
     const { db: witness } = cluster.client('witness');
@@ -237,7 +238,7 @@ describe('a frozen relay', () => {
     return ms;
   }
 
-  test('delays writes no longer than an election may take', async () => {
+  longTest('delays writes no longer than an election may take', async () => {
     // Followers stand for election after one to two election timeouts, which are 1 s here.
     expect(await pauseOf('leader')).toBeGreaterThan(1_000);
     expect(await pauseOf('relay')).toBeLessThan(2_000);

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
 import { expect, test } from 'vitest';
+import { longTest } from '../../../../test/support/long-test.ts';
 import { directoryForFile } from '../../../../test/support/temporary-directory.ts';
 import { openDisk } from '../disk/disk.ts';
 import { type FileTask, FileThread } from './file-thread.ts';
@@ -34,7 +35,7 @@ class Hashing {
   }
 }
 
-test('durable writes do not wait behind hashes that an application computes', async () => {
+longTest('durable writes do not wait behind hashes that an application computes', async () => {
   const disk = await openDisk(directory);
   const file = await disk.open('log', 'create');
   await file.writeDurable(0, [new Uint8Array(10)]);

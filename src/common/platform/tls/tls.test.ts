@@ -4,6 +4,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import process from 'node:process';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { afterEach, describe, expect, test } from 'vitest';
+import { longTest } from '../../../../test/support/long-test.ts';
 import { type Connection, hangUp, type Network, parseAddress, utf8 } from '../../base/index.ts';
 import { TcpNetwork } from '../network/tcp.ts';
 import { CertificateRefusals } from './certificate-refusals.ts';
@@ -366,7 +367,7 @@ describe('handshakes', () => {
     await until(() => silent.closed === 5);
   });
 
-  test('connected members do not count, however many they are', async () => {
+  longTest('connected members do not count, however many they are', async () => {
     // Node's own timer ends handshakes, so this test must outlast it. It is long enough for a busy machine.
     const limits = { connections: 2, handshakeMs: 3_000 };
     const { address } = await serve(shared, limits);

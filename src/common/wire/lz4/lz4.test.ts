@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { longTest } from '../../../../test/support/long-test.ts';
 import { decodeLz4Block } from '../../../../test/support/wire/plain-decoder.ts';
 import { DecodeError } from '../../base/index.ts';
 import { isLz4Frame, Lz4FrameDecoder, Lz4FrameEncoder, XxHash32, xxhash32 } from '../index.ts';
@@ -153,7 +154,7 @@ describe('lz4 frame', () => {
     expect(() => decoder.finish()).toThrow('truncated');
   });
 
-  it('gives an error or the right content for every flipped bit', () => {
+  longTest('gives an error or the right content for every flipped bit', () => {
     // A changed offset of a match into repeated content may not change the result.
     const frame = compress(pages(600));
     let noticed = 0;
@@ -214,7 +215,7 @@ function exchange(args: string[], input: Uint8Array) {
 describe.skipIf(!hasLz4)(
   'exchange with the lz4 program (skipped where it is not installed)',
   () => {
-    it('reads our frames', () => {
+    longTest('reads our frames', () => {
       for (const bytes of [0, 1, 16, 5000, 300_000, 5_000_000]) {
         const content = pages(bytes);
         const { status, stdout } = exchange(['-d', '-c'], compress(content));
@@ -223,7 +224,7 @@ describe.skipIf(!hasLz4)(
       }
     });
 
-    it.each([
+    longTest.each([
       [['-B4', '-BD']],
       [['-B4', '-BI']],
       [['-B5', '-BD', '-9']],

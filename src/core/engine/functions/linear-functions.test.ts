@@ -1,6 +1,7 @@
 import sqliteAsItIs from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
 import { codeOf, EnginePair, one } from '../../../../test/support/engine-pair.ts';
+import { longTest } from '../../../../test/support/long-test.ts';
 
 const k = new EnginePair();
 
@@ -63,7 +64,7 @@ const LONGER = [31, 33, 127, 128, 129, 2047, 2048, 2049, 4096, 4097].flatMap((le
   }),
 );
 
-test.each([
+longTest.each([
   ['values of every type', EXPRESSIONS],
   ['longer strings', LONGER],
 ])('instr, replace and trim give what SQLite gives for %s', async (_, expressions) => {

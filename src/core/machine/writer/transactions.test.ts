@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
+import { longTest } from '../../../../test/support/long-test.ts';
 import { onSqlThread, rowsOf, World } from '../../../../test/support/machine/world.ts';
 import type { Value } from '../../../common/base/index.ts';
 import type { Submit } from '../messages.ts';
@@ -590,7 +591,7 @@ describe('scripts and batches', () => {
 });
 
 describe('limits', () => {
-  it('refuse a result that is too large to be kept, with the whole transaction (S2)', () => {
+  longTest('refuse a result that is too large to be kept, with the whole transaction (S2)', () => {
     const world = ready();
     const failed = world.statement(
       'with recursive c(n) as (select 3 union all select n + 1 from c where n < 40) insert into t select n, zeroblob(600000) || n from c returning x',
@@ -621,7 +622,7 @@ describe('limits', () => {
     expect(world.code(world.statement('insert into t values(1)'))).toBe('done');
   });
 
-  it('refuse writes beyond the queue without keeping anything of them', () => {
+  longTest('refuse writes beyond the queue without keeping anything of them', () => {
     const world = new World({ limits: { writeQueue: 1 } });
     world.lead();
     world.run('create table t(x)');

@@ -9,7 +9,7 @@ import { FIRST_SEED, runsOr } from '../../../../../test/support/seeds.ts';
 import { must } from '../../../../common/base/index.ts';
 import { statementShape } from '../../../../common/sql/index.ts';
 
-const SEEDS = runsOr(30, 8);
+const SEEDS = runsOr(30, 4);
 /** Values for `?1` and `?2`: rows that exist and rows that do not, duplicates, and NULL. */
 const VALUES = [1, 2, 7].flatMap((first) => [1, 3, 8, null].map((second) => [first, second]));
 

@@ -2,9 +2,9 @@
 // counters, errors and the stored data with plain SQLite.
 //
 //   QUORATE_SEED=123 QUORATE_RUNS=50 npx vitest run test/paths/paths    every fault, values up to 5 MB
-import { expect, test } from 'vitest';
+import { beforeEach, expect, test } from 'vitest';
 import type { FaultPoint } from '../../src/core/engine/index.ts';
-import { IS_SEARCH, IS_SHORT_TIER, seedsOr } from '../support/seeds.ts';
+import { IS_SEARCH, seedsOr } from '../support/seeds.ts';
 import { Comparison } from './comparison.ts';
 import { type Call, CHECKS, Generator, type Program } from './generator.ts';
 import { Fault, Stack, TARGET } from './stack.ts';
@@ -126,12 +126,14 @@ if (IS_SEARCH) {
     for (const seed of seedsOr(0)) await trySeed(seed, effortOf(seed));
     console.log(Object.fromEntries([...counts].sort()));
   });
-} else if (IS_SHORT_TIER) {
+} else {
+  beforeEach(() => counts.clear());
+
   test('a statement takes effect once, on whichever thread it is ended', async () => {
     await trySeed(1, SHORT);
     expectFaultsOnEveryThread();
   });
-} else {
+
   test('a statement takes effect once, on every path and wherever it is ended (M21, M22, M23)', async () => {
     for (const seed of [1, 2]) await trySeed(seed, USUAL);
     for (const { name } of WAYS) expect(counts.get(name), name).toBeGreaterThan(5);
