@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { longTest } from '../support/long-test.ts';
 import { failureOf, fuzzRound, savedInputs } from './fuzzer.ts';
 import { TARGETS } from './targets/index.ts';
 
@@ -13,7 +14,7 @@ describe.each(TARGETS.map((target) => [target.name, target] as const))('%s', (_n
     }
   });
 
-  test('fresh inputs', async () => {
+  longTest('fresh inputs', async () => {
     expect(await fuzzRound(target, 1, target.quickInputs ?? QUICK_INPUTS)).toBeUndefined();
   });
 });

@@ -15,7 +15,7 @@ export interface Target {
   run(bytes: Uint8Array): void | Promise<void>;
   /** Bytes that may be asked for at once, and in all, by an input of this length. Default `usualMemory`. */
   memory?(length: number): MemoryBound;
-  /** Inputs of `npm test`; slow targets take fewer than the usual 300. */
+  /** Inputs of `npm run test:long`; slow targets take fewer than the usual 300. */
   readonly quickInputs?: number;
 }
 
