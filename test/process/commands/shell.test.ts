@@ -273,7 +273,7 @@ test('a shell that ends at once does not say that there is no leader', async () 
   const database = connect({ servers: [address], database: 'app' });
   const told = whyNoLeader(database);
   await database.close();
-  expect(await told).toBe('');
+  expect(await told).toBeUndefined();
 });
 
 test('a transfer to the leader succeeds, and leaves open transactions alone', async () => {
