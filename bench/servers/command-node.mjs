@@ -17,6 +17,7 @@ export async function startNode(...options) {
     if (!isKilled) throw new Error(`a node has ended:\n${child.output}`);
   });
   return {
+    pid: child.pid,
     log: () => child.output,
     /** Waits until the node has printed this text. */
     says: (wanted) => child.says(wanted, NO_LIMIT),
