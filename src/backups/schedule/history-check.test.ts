@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { WrittenArchive } from '../../../test/support/backups/written-archive.ts';
+import { anchorOf, WrittenArchive } from '../../../test/support/backups/written-archive.ts';
+import type { BackupReport } from '../../common/base/index.ts';
 import { crc32 } from '../../common/wire/index.ts';
 import type { LogEvidence } from '../../core/node/index.ts';
 import { backupName } from '../storage/manifest.ts';
@@ -8,8 +9,8 @@ import { HistoryCheck } from './history-check.ts';
 import { hostPlatform } from './host-platform.ts';
 import type { BackupContext } from './make-backup.ts';
 
-/** A lone node whose archive ends at entry 20, which has left its log. */
-function compactedNode() {
+/** A node whose archive ends at entry 20, which has left its log. */
+function compactedNode(otherReports: Partial<BackupReport>[] = []) {
   const archive = new WrittenArchive();
   const { storage } = archive;
   const backup = archive.addBackup(2);
@@ -22,13 +23,17 @@ function compactedNode() {
     log: () => undefined,
   };
   const claims: Partial<Claims> = { beginLine: async (_, name) => name };
-  const history = new HistoryCheck(context as BackupContext, claims as Claims, async () => []);
+  const history = new HistoryCheck(
+    context as BackupContext,
+    claims as Claims,
+    async () => otherReports as BackupReport[],
+  );
   const lineWith = async (given: Partial<LogEvidence>): Promise<string> => {
     evidence = given;
     const claim = { cluster: 'one', last: { name: backupName(backup) } } as ClaimResult;
     return (await history.chooseLine(claim, new AbortController().signal)).cluster;
   };
-  return { lineWith, archived: { last: 20, time: 20_000, checksum } };
+  return { archive, lineWith, archived: { last: 20, time: 20_000, checksum } };
 }
 
 test('a recovery is remembered after a snapshot has erased its trace (LINE)', async () => {
@@ -63,3 +68,18 @@ test('after a kill during an upload, the archive may end with either recorded fi
   expect(await compactedNode().lineWith({ archived: end, archiving: later })).toBe('one');
   expect(await compactedNode().lineWith({ archived: earlier, archiving: later })).toBe('oneline2');
 });
+
+test.each([
+  ['has proven this line', 'own', 'one', 'one'],
+  ['has not checked it yet', 'pending', 'one', 'oneline3'],
+  ['has proven another line', 'own', 'oneline2', 'oneline3'],
+] as const)(
+  'a copy has begun a later line, and another member %s (LINE)',
+  async (_, history, cluster, line) => {
+    const last = backupName({ time: 2_000, index: 2, cluster });
+    const { archive, lineWith, archived } = compactedNode([{ history, last }]);
+    const branch = { parents: [{ line: 'one', end: 20 }], anchor: anchorOf('b', 22) };
+    archive.addBackup(22, { cluster: 'oneline2', branch });
+    expect(await lineWith({ archived })).toBe(line);
+  },
+);

@@ -38,6 +38,10 @@ export interface ChosenLine {
   readonly isContinued: boolean;
 }
 
+function proves(report: BackupReport | undefined, line: string): boolean {
+  return report?.history === 'own' && parseBackupName(report.last)?.cluster === line;
+}
+
 /**
  * Finds out whether the end of a line belongs to this member's history (LINE).
  *
@@ -136,10 +140,7 @@ export class HistoryCheck {
     const deadline = clock.now() + OTHERS_MS;
     for (;;) {
       const reports = await this.#otherReports();
-      const hasProof = reports.some(
-        (report) => report?.history === 'own' && parseBackupName(report.last)?.cluster === line,
-      );
-      if (hasProof || this.#proven === line) return true;
+      if (this.#proven === line || reports.some((report) => proves(report, line))) return true;
       if (reports.length === 0) return false;
       if (clock.now() > deadline) break;
       await sleep(clock, BEHIND_POLL_MS, signal);
@@ -210,7 +211,7 @@ export class HistoryCheck {
     return verdict;
   }
 
-  /** Whether a later line has replaced this one. A member that has proven its line since its start keeps it in use. */
+  /** Whether a later line has replaced this one. Any member that has proven the line since its start keeps it in use. */
   async #isSuperseded(
     folders: readonly BackupFolder[],
     line: string,
@@ -218,7 +219,9 @@ export class HistoryCheck {
   ): Promise<boolean> {
     if (linesOf([...linesWithBackups(folders), line], line).at(-1) === line) return false;
     const listing = await listLines(this.#context, folders, line, signal);
-    const { state } = judgeLines(listing, this.#proven === line ? line : undefined).get(line) ?? {};
+    const isProven =
+      this.#proven === line || (await this.#otherReports()).some((report) => proves(report, line));
+    const { state } = judgeLines(listing, isProven ? line : undefined).get(line) ?? {};
     // A line without backups has nothing to continue, but the operator's choice of it still holds.
     return state === undefined ? listing.decision?.kept !== line : state === 'abandoned';
   }
