@@ -17,6 +17,7 @@ import {
   sqlMigration,
 } from '../../dist/index.js';
 import { startTestNode } from '../../test/support/adapters/test-node.ts';
+import { longTest } from '../../test/support/long-test.ts';
 import { withResolvers } from '../common/base/index.ts';
 
 /* Concurrent transactions through the adapters. test/interop/programs has those of Prisma, Sequelize and TypeORM. */
@@ -283,45 +284,49 @@ test.each([false, true])(
   },
 );
 
-test('inserts of a release that uses old names overlap, with hidden row ids and with tickets', async () => {
-  const entries = [
-    sqlMigration(
-      '0001_tables',
-      'create table item (id text primary key); create table sale (id integer primary key autoincrement, item)',
-    ),
-    sqlMigration(
-      '0002_names',
-      'alter table item rename to product; alter table sale rename to deal',
-      {
-        kind: 'auto',
-      },
-    ),
-  ];
-  const release = async (count: number): Promise<Database> => {
-    const migrations = defineMigrations({ entries: entries.slice(0, count) });
-    const schema = { migrations, release: String(count) };
-    const database = connect({ servers: [node.address], database: 'renamed', schema });
-    onTestFinished(() => database.close());
-    await database.schema?.ready();
-    return database;
-  };
-  const older = openKnex({ database: await release(1), transaction: CONCURRENT });
-  const database = await release(2);
-  const newer = openKnex({ database, transaction: CONCURRENT });
-  const sales = await overlapping((item, meet) => {
-    const [db, items, table] = item === 'b' ? [newer, 'product', 'deal'] : [older, 'item', 'sale'];
-    return db.transaction(async (tx) => {
-      await tx(items).insert({ id: item });
-      const [id] = await tx(table).insert({ item });
-      await meet();
-      return { id, item };
+longTest(
+  'inserts of a release that uses old names overlap, with hidden row ids and with tickets',
+  async () => {
+    const entries = [
+      sqlMigration(
+        '0001_tables',
+        'create table item (id text primary key); create table sale (id integer primary key autoincrement, item)',
+      ),
+      sqlMigration(
+        '0002_names',
+        'alter table item rename to product; alter table sale rename to deal',
+        {
+          kind: 'auto',
+        },
+      ),
+    ];
+    const release = async (count: number): Promise<Database> => {
+      const migrations = defineMigrations({ entries: entries.slice(0, count) });
+      const schema = { migrations, release: String(count) };
+      const database = connect({ servers: [node.address], database: 'renamed', schema });
+      onTestFinished(() => database.close());
+      await database.schema?.ready();
+      return database;
+    };
+    const older = openKnex({ database: await release(1), transaction: CONCURRENT });
+    const database = await release(2);
+    const newer = openKnex({ database, transaction: CONCURRENT });
+    const sales = await overlapping((item, meet) => {
+      const [db, items, table] =
+        item === 'b' ? [newer, 'product', 'deal'] : [older, 'item', 'sale'];
+      return db.transaction(async (tx) => {
+        await tx(items).insert({ id: item });
+        const [id] = await tx(table).insert({ item });
+        await meet();
+        return { id, item };
+      });
     });
-  });
-  expect(await database.query('select * from deal order by item')).toEqual(sales);
-  expect(
-    await database.query("select name from sqlite_sequence where name in ('sale', 'deal')"),
-  ).toEqual([{ name: 'deal' }]);
-});
+    expect(await database.query('select * from deal order by item')).toEqual(sales);
+    expect(
+      await database.query("select name from sqlite_sequence where name in ('sale', 'deal')"),
+    ).toEqual([{ name: 'deal' }]);
+  },
+);
 
 test("one transaction of Knex can take the write lock in spite of its client's mode", async () => {
   const { database } = await openShop();

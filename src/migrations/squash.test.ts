@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '../../test/support/long-test.ts';
 import { Copy, story, until } from '../../test/support/migrations/copies.ts';
 import { Program } from '../common/migration-rules/index.ts';
 import { defineMigrations, schemaStatus, sqlMigration } from './index.ts';
@@ -93,7 +94,7 @@ test('a contract that follows the squashed part does not run before the snapshot
     expect(copy.count('failed') + copy.count('blocked')).toBe(0);
   }));
 
-test('a baseline after a squashed history refuses builds that end before it', () =>
+longTest('a baseline after a squashed history refuses builds that end before it', () =>
   story(36, async (world) => {
     await world
       .client('by hand')
@@ -110,7 +111,8 @@ test('a baseline after a squashed history refuses builds that end before it', ()
     await expect(old.schema.ready()).rejects.toMatchObject({ code: 'SCHEMA_TOO_NEW' });
     const full = new Copy(world, 'full', all);
     await full.schema.ready();
-  }));
+  }),
+);
 
 test('a squashed build without a snapshot does not start an empty database, and says so', () =>
   story(34, async (world) => {

@@ -200,7 +200,7 @@ test(
   TIME,
 );
 
-test(
+longTest(
   'a call that is given up is right about its outcome, and hurts no later one',
   async () => {
     await fc.assert(

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
 import { drizzle, migrate } from '../../../dist/adapters/drizzle/index.js';
 import { connect, QuorateError, type QuorateNode } from '../../../dist/index.js';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 
 const author = sqliteTable('author', {
@@ -97,7 +98,7 @@ test('raw queries keep a column whose name is length or a number', async () => {
   expect(await db.transaction((tx) => tx.all(query))).toEqual([row]);
 });
 
-test('strictDates refuses each Date that no column has converted', async () => {
+longTest('strictDates refuses each Date that no column has converted', async () => {
   const lenient = await filled('dates');
   const db = drizzle({ database: lenient.$client, strictDates: true });
   const event = sqliteTable('event', { at: integer({ mode: 'timestamp' }) });

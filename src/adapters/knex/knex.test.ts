@@ -7,6 +7,7 @@ import { quorateClient, rejectFailedCommits } from '../../../dist/adapters/knex/
 import { sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
 import { type Database, type QuorateNode, startNode } from '../../../dist/index.js';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { freePort } from '../../../test/support/processes/processes.ts';
 
 let node: QuorateNode;
@@ -190,24 +191,27 @@ test('three instances that start together migrate once', async () => {
   for (const db of copies) await db.destroy();
 });
 
-test('one alterTable drops several columns, and keeps the rows that refer to its table', async () => {
-  const db = await open();
-  await db('person').insert({ name: 'Ada', born: 1 });
-  await db('pet').insert({ owner: 1, name: 'Rex' });
-  for (let round = 0; round < 5; round++) {
-    await db.schema.alterTable('person', (t) => {
-      for (const name of ['one', 'two', 'three']) t.string(name);
-    });
-    await db.schema.alterTable('person', (t) => {
-      for (const name of ['one', 'two', 'three']) t.dropColumn(name);
-      t.string('name', 99).notNullable().alter();
-    });
-  }
-  expect(Object.keys(await db('person').columnInfo())).toEqual(['id', 'name', 'born']);
-  expect(await db('pet').select()).toEqual([{ id: 1, owner: 1, name: 'Rex' }]);
-  expect(await db.raw('pragma foreign_keys')).toEqual([{ foreign_keys: 1 }]);
-  await db.destroy();
-});
+longTest(
+  'one alterTable drops several columns, and keeps the rows that refer to its table',
+  async () => {
+    const db = await open();
+    await db('person').insert({ name: 'Ada', born: 1 });
+    await db('pet').insert({ owner: 1, name: 'Rex' });
+    for (let round = 0; round < 5; round++) {
+      await db.schema.alterTable('person', (t) => {
+        for (const name of ['one', 'two', 'three']) t.string(name);
+      });
+      await db.schema.alterTable('person', (t) => {
+        for (const name of ['one', 'two', 'three']) t.dropColumn(name);
+        t.string('name', 99).notNullable().alter();
+      });
+    }
+    expect(Object.keys(await db('person').columnInfo())).toEqual(['id', 'name', 'born']);
+    expect(await db('pet').select()).toEqual([{ id: 1, owner: 1, name: 'Rex' }]);
+    expect(await db.raw('pragma foreign_keys')).toEqual([{ foreign_keys: 1 }]);
+    await db.destroy();
+  },
+);
 
 test('settings that are not awaited apply to later statements', async () => {
   const db = await open();
@@ -225,7 +229,7 @@ test('settings that are not awaited apply to later statements', async () => {
   await db.destroy();
 });
 
-test('a query with a timeout is cancelled inside a transaction too', async () => {
+longTest('a query with a timeout is cancelled inside a transaction too', async () => {
   // A temporary node would run the endless query on this thread, where the timer could not fire.
   const dir = mkdtempSync(join(tmpdir(), 'quorate-knex-'));
   const threaded = await startNode({ dir, address: `127.0.0.1:${await freePort()}` });

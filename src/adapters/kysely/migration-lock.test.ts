@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import type { World } from '../../../proof/sim/world/world.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { story } from '../../../test/support/migrations/copies.ts';
 import type { Database } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
@@ -45,30 +46,33 @@ test('instances get the lock one at a time, also if Kysely was given a session o
     expect(await one.first(LOCKED)).toEqual({ n: 0 });
   }));
 
-test('instances of an earlier release and of this one exclude each other, until the holder stops renewing', () =>
-  story(102, async (world) => {
-    const [database, earlier] = await copies(world);
-    /** Statements of older releases: they take a free lock, or one whose number has not changed for 15 s. */
-    const take = async (seen: unknown): Promise<boolean> => {
-      const sql = 'update kysely_migration_lock set is_locked = 7340032 where is_locked = ?';
-      return (await earlier.execute(sql, [Number(seen)])).rowsAffected === 1;
-    };
-    const lock = await takeMigrationLock(database, OPTIONS);
-    for (let i = 0; i < 2; i++) {
-      const seen = (await earlier.first(LOCKED))?.n;
-      await world.sleep(15_000);
-      expect(await take(seen)).toBe(false);
-    }
-    await lock.release();
-    expect(await take(0)).toBe(true);
-    const acquired = takeMigrationLock(database, OPTIONS);
-    for (let i = 0; i < 6; i++) {
-      expect(await within(world, 3_000, acquired)).toBe(false);
-      await earlier.execute('update kysely_migration_lock set is_locked = is_locked + 1');
-    }
-    expect(await within(world, 40_000, acquired)).toBe(true);
-    await (await acquired).release();
-  }));
+longTest(
+  'instances of an earlier release and of this one exclude each other, until the holder stops renewing',
+  () =>
+    story(102, async (world) => {
+      const [database, earlier] = await copies(world);
+      /** Statements of older releases: they take a free lock, or one whose number has not changed for 15 s. */
+      const take = async (seen: unknown): Promise<boolean> => {
+        const sql = 'update kysely_migration_lock set is_locked = 7340032 where is_locked = ?';
+        return (await earlier.execute(sql, [Number(seen)])).rowsAffected === 1;
+      };
+      const lock = await takeMigrationLock(database, OPTIONS);
+      for (let i = 0; i < 2; i++) {
+        const seen = (await earlier.first(LOCKED))?.n;
+        await world.sleep(15_000);
+        expect(await take(seen)).toBe(false);
+      }
+      await lock.release();
+      expect(await take(0)).toBe(true);
+      const acquired = takeMigrationLock(database, OPTIONS);
+      for (let i = 0; i < 6; i++) {
+        expect(await within(world, 3_000, acquired)).toBe(false);
+        await earlier.execute('update kysely_migration_lock set is_locked = is_locked + 1');
+      }
+      expect(await within(world, 40_000, acquired)).toBe(true);
+      await (await acquired).release();
+    }),
+);
 
 test('an instance that has lost the lock does not release the lock row of the next holder', () =>
   story(103, async (world) => {

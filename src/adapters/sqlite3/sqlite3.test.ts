@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Sqlite3Database, sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
 import { type Database, QuorateError, type QuorateNode } from '../../../dist/index.js';
 import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 
 let node: QuorateNode;
@@ -359,43 +360,46 @@ test('a backup needs a file but no table, and makes no step after finish', async
   if (process.platform !== 'win32') expect(statSync(empty).mode & 0o777).toBe(0o600);
 });
 
-test('VACUUM INTO and backup write a file that can be restored, and only backup replaces one', async () => {
-  const directory = directoryForTest('sqlite3');
-  const db = await open();
-  await call(db, 'run', "insert into shop values (1, 'a')");
-  const vacuum = () =>
-    call(db, 'run', "VACUUM INTO ? || '.db'; -- nightly", join(directory, 'one'));
-  vi.spyOn(database, 'backup').mockRejectedValueOnce(
-    new QuorateError('CONNECTION_LOST', 'lost', { retryable: true }),
-  );
-  expect(await vacuum()).toMatchObject({ error: null });
-  expect(await vacuum()).toMatchObject({
-    error: { message: 'SQLITE_ERROR: output file already exists' },
-  });
-  const backUp = (file: string) =>
-    new Promise((resolve) => db.backup(join(directory, file)).step(-1, resolve));
-  await call(db, 'run', "update shop set name = 'older'");
-  expect(await backUp('two.db')).toBeNull();
-  await call(db, 'run', "update shop set name = 'a'");
-  writeFileSync(join(directory, 'notes.txt'), 'not a database');
-  expect(await backUp('notes.txt')).toMatchObject({ code: 'SQLITE_NOTADB' });
-  expect(readFileSync(join(directory, 'notes.txt'), 'utf8')).toBe('not a database');
-  const backup = db.backup(join(directory, 'two.db'));
-  const stepped = await new Promise((resolve) => backup.step(1, (...args) => resolve(args)));
-  expect([stepped, backup.completed, backup.remaining, backup.idle]).toEqual([
-    [null, true],
-    true,
-    0,
-    true,
-  ]);
-  for (const file of ['one.db', 'two.db']) {
-    await database.execute('delete from shop');
-    await database.restore(join(directory, file));
-    expect(await answerOf(db, 'select name from shop')).toEqual({ name: 'a' });
-  }
-  // The restore has taken the marker back in time.
-  expect(await call(db, 'run', 'delete from shop')).toMatchObject({ error: null });
-});
+longTest(
+  'VACUUM INTO and backup write a file that can be restored, and only backup replaces one',
+  async () => {
+    const directory = directoryForTest('sqlite3');
+    const db = await open();
+    await call(db, 'run', "insert into shop values (1, 'a')");
+    const vacuum = () =>
+      call(db, 'run', "VACUUM INTO ? || '.db'; -- nightly", join(directory, 'one'));
+    vi.spyOn(database, 'backup').mockRejectedValueOnce(
+      new QuorateError('CONNECTION_LOST', 'lost', { retryable: true }),
+    );
+    expect(await vacuum()).toMatchObject({ error: null });
+    expect(await vacuum()).toMatchObject({
+      error: { message: 'SQLITE_ERROR: output file already exists' },
+    });
+    const backUp = (file: string) =>
+      new Promise((resolve) => db.backup(join(directory, file)).step(-1, resolve));
+    await call(db, 'run', "update shop set name = 'older'");
+    expect(await backUp('two.db')).toBeNull();
+    await call(db, 'run', "update shop set name = 'a'");
+    writeFileSync(join(directory, 'notes.txt'), 'not a database');
+    expect(await backUp('notes.txt')).toMatchObject({ code: 'SQLITE_NOTADB' });
+    expect(readFileSync(join(directory, 'notes.txt'), 'utf8')).toBe('not a database');
+    const backup = db.backup(join(directory, 'two.db'));
+    const stepped = await new Promise((resolve) => backup.step(1, (...args) => resolve(args)));
+    expect([stepped, backup.completed, backup.remaining, backup.idle]).toEqual([
+      [null, true],
+      true,
+      0,
+      true,
+    ]);
+    for (const file of ['one.db', 'two.db']) {
+      await database.execute('delete from shop');
+      await database.restore(join(directory, file));
+      expect(await answerOf(db, 'select name from shop')).toEqual({ name: 'a' });
+    }
+    // The restore has taken the marker back in time.
+    expect(await call(db, 'run', 'delete from shop')).toMatchObject({ error: null });
+  },
+);
 
 /** A connection with a writable schema, and a table that has everything which a rebuild could lose. */
 async function withWritableSchema(): Promise<Sqlite3Database> {

@@ -32,7 +32,7 @@ test('a write with a key takes effect once, and each repetition gets the first a
     expect(results).toHaveLength(2);
   }));
 
-test('a key that belongs to another write, or cannot be used, is an error', () =>
+longTest('a key that belongs to another write, or cannot be used, is an error', () =>
   story(82, async (world) => {
     const database = world.client('a').database('app');
     await database.execute(TABLE);
@@ -58,7 +58,8 @@ test('a key that belongs to another write, or cannot be used, is an error', () =
     await expect(batch).rejects.toMatchObject({ outcome: 'rolled-back' });
     // The failed write had no effect, so its key is free.
     await database.execute(insert, [3], { key: 'y' });
-  }));
+  }),
+);
 
 longTest('no write is lost or doubled when leaders die, and none has an unknown outcome', () =>
   story(83, async (world) => {
@@ -85,31 +86,34 @@ longTest('no write is lost or doubled when leaders die, and none has an unknown 
   }),
 );
 
-test('the next holder of a lock can repeat a write with a key, also with bigints for numbers or reordered names', () =>
-  story(84, async (world) => {
-    const [one, two] = [world.client('a').database('app'), world.client('b').database('app')];
-    await one.execute(TABLE);
-    const sql = 'insert into paid (amount) values (?) returning id';
-    const options = { key: 'in lock' };
-    const ids = [];
-    for (const database of [one, two]) {
-      const { rows } = await database.lock('l', {}, (lock) => lock.execute(sql, [7], options));
-      ids.push(rows[0].id);
-    }
-    // Without a lock it is the same write, too.
-    ids.push((await two.execute(sql, [7n], options)).rows[0].id);
-    expect(ids).toEqual([1, 1, 1]);
-    const named = 'insert into paid (amount, note) values (:a, :b)';
-    await one.execute(named, { a: 5, b: 'x' }, { key: 'named' });
-    await two.execute(named, { b: 'x', a: 5n }, { key: 'named' });
-    expect(await one.query('select id from paid')).toHaveLength(2);
-    let late: Lock | undefined;
-    await one.lock('l', {}, async (lock) => {
-      late = lock;
-    });
-    const write = two.batch([late?.fence ?? '', [sql, [7]]], 'write', options);
-    await expect(write).rejects.toThrow('LOCK_LOST');
-  }));
+longTest(
+  'the next holder of a lock can repeat a write with a key, also with bigints for numbers or reordered names',
+  () =>
+    story(84, async (world) => {
+      const [one, two] = [world.client('a').database('app'), world.client('b').database('app')];
+      await one.execute(TABLE);
+      const sql = 'insert into paid (amount) values (?) returning id';
+      const options = { key: 'in lock' };
+      const ids = [];
+      for (const database of [one, two]) {
+        const { rows } = await database.lock('l', {}, (lock) => lock.execute(sql, [7], options));
+        ids.push(rows[0].id);
+      }
+      // Without a lock it is the same write, too.
+      ids.push((await two.execute(sql, [7n], options)).rows[0].id);
+      expect(ids).toEqual([1, 1, 1]);
+      const named = 'insert into paid (amount, note) values (:a, :b)';
+      await one.execute(named, { a: 5, b: 'x' }, { key: 'named' });
+      await two.execute(named, { b: 'x', a: 5n }, { key: 'named' });
+      expect(await one.query('select id from paid')).toHaveLength(2);
+      let late: Lock | undefined;
+      await one.lock('l', {}, async (lock) => {
+        late = lock;
+      });
+      const write = two.batch([late?.fence ?? '', [sql, [7]]], 'write', options);
+      await expect(write).rejects.toThrow('LOCK_LOST');
+    }),
+);
 
 test('keys stored by earlier builds are found', () =>
   story(85, async (world) => {

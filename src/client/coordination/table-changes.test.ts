@@ -1,5 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
+import { longTest } from '../../../test/support/long-test.ts';
 import { story, until } from '../../../test/support/migrations/copies.ts';
 import { sql } from '../../common/sql/index.ts';
 import { createClient } from '../client.ts';
@@ -98,21 +99,24 @@ test('waiting listeners end when the database is closed, or their signal is abor
     await ends;
   }));
 
-test('writes right after changes() are reported, even if the iterator is first read later', () =>
-  story(95, async (world) => {
-    const database = world.client('a').database('app');
-    await database.execute('create table task (id integer primary key)');
-    for (const host of ['a', 'b', 'c']) {
-      const worker = world.client(host).database('app');
-      const changes = worker.changes({ tables: ['task'] });
-      await worker.query('select id from task');
-      await database.execute('insert into task default values');
-      await world.sleep(2_000);
-      expect((await changes.next()).value?.tables).toEqual(['task']);
-    }
-  }));
+longTest(
+  'writes right after changes() are reported, even if the iterator is first read later',
+  () =>
+    story(95, async (world) => {
+      const database = world.client('a').database('app');
+      await database.execute('create table task (id integer primary key)');
+      for (const host of ['a', 'b', 'c']) {
+        const worker = world.client(host).database('app');
+        const changes = worker.changes({ tables: ['task'] });
+        await worker.query('select id from task');
+        await database.execute('insert into task default values');
+        await world.sleep(2_000);
+        expect((await changes.next()).value?.tables).toEqual(['task']);
+      }
+    }),
+);
 
-test('a table that was dropped or renamed while nobody listened is reported', () =>
+longTest('a table that was dropped or renamed while nobody listened is reported', () =>
   story(97, async (world) => {
     const database = world.client('a').database('app');
     await database.batch(['create table item (x)', 'create table log (x)']);
@@ -121,9 +125,10 @@ test('a table that was dropped or renamed while nobody listened is reported', ()
     await world.sleep(60_000);
     const changes = database.changes({ after: index, tables: ['item'] });
     expect((await changes.next()).value?.tables).toEqual(['item']);
-  }));
+  }),
+);
 
-test('a listener is warned when its table has another name, or does not exist', () =>
+longTest('a listener is warned when its table has another name, or does not exist', () =>
   story(99, async (world) => {
     const warnings: string[] = [];
     const client = createClient({
@@ -146,7 +151,8 @@ test('a listener is warned when its table has another name, or does not exist', 
     expect(warnings).toEqual(['NO_SUCH_TABLE', 'NO_SUCH_TABLE']);
     await client.close();
     await Promise.all(listening);
-  }));
+  }),
+);
 
 test('a loop can be left while it waits', () =>
   story(98, async (world) => {
@@ -163,7 +169,7 @@ test('a loop can be left while it waits', () =>
     }
   }));
 
-test('a live query with consistency local shows each change', () =>
+longTest('a live query with consistency local shows each change', () =>
   story(99, async (world) => {
     const database = world.client('writer').database('app');
     await database.batch(['create table item (n)', 'insert into item values (0)']);
@@ -184,9 +190,10 @@ test('a live query with consistency local shows each change', () =>
       await database.execute('update item set n = ?', [n]);
     }
     await Promise.all(listening);
-  }));
+  }),
+);
 
-test('a live query tells apart values that are equal in JSON', () =>
+longTest('a live query tells apart values that are equal in JSON', () =>
   story(89, async (world) => {
     const database = world.client('a').database('app');
     await database.batch(['create table item (x)', 'insert into item values (null)']);
@@ -206,7 +213,8 @@ test('a live query tells apart values that are equal in JSON', () =>
       const next = await Promise.race([results.next(), world.sleep(1_000)]);
       expect(next).toMatchObject({ value: [{ x }] });
     }
-  }));
+  }),
+);
 
 test('a feed that fails stops listening to the signal of its caller', async () => {
   const { signal } = new AbortController();

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/fakes/fake-cluster.ts';
 import type { FakeServer } from '../../../test/fakes/fake-server.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import {
   areUsable,
@@ -532,28 +533,31 @@ test('a connection on which a cancelled read is still running is not used again'
   expect(sqlOf(cluster.a).slice(-2)).toEqual(['select x', INSERT]);
 });
 
-test('many transactions at once need few connections, and the one that has begun continues', async () => {
-  const cluster = new FakeCluster({ speaks: 'failure' });
-  let isOpen = false;
-  let commits = 0;
-  asC(cluster, cluster.a, (request) => {
-    if (request.type !== 'exec-sql') return undefined;
-    if (request.sql === 'begin immediate') {
-      if (isOpen) return [{ type: 'failure', code: 5, message: 'database is locked' }];
-      isOpen = true;
-    }
-    if (request.sql === 'commit') {
-      isOpen = false;
-      commits++;
-    }
-    return undefined;
-  });
-  const db = cluster.client.database('d');
-  const all = Array.from({ length: 1_000 }, () => db.transaction((tx) => tx.execute('insert 1')));
-  await cluster.clock.until(Promise.all(all));
-  expect(commits).toBe(1_000);
-  expect(cluster.a.connections).toBeLessThan(10);
-});
+longTest(
+  'many transactions at once need few connections, and the one that has begun continues',
+  async () => {
+    const cluster = new FakeCluster({ speaks: 'failure' });
+    let isOpen = false;
+    let commits = 0;
+    asC(cluster, cluster.a, (request) => {
+      if (request.type !== 'exec-sql') return undefined;
+      if (request.sql === 'begin immediate') {
+        if (isOpen) return [{ type: 'failure', code: 5, message: 'database is locked' }];
+        isOpen = true;
+      }
+      if (request.sql === 'commit') {
+        isOpen = false;
+        commits++;
+      }
+      return undefined;
+    });
+    const db = cluster.client.database('d');
+    const all = Array.from({ length: 1_000 }, () => db.transaction((tx) => tx.execute('insert 1')));
+    await cluster.clock.until(Promise.all(all));
+    expect(commits).toBe(1_000);
+    expect(cluster.a.connections).toBeLessThan(10);
+  },
+);
 
 test('a batch of mode read refuses writes, which would be repeated after a lost connection', async () => {
   const cluster = new FakeCluster({ speaks: 'failure' });

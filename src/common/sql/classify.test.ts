@@ -1,6 +1,7 @@
 import initSqlite from '@sqlite.org/sqlite-wasm';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { longTest } from '../../../test/support/long-test.ts';
 import { runsOr } from '../../../test/support/seeds.ts';
 import { classify, isOn, type StatementKind, statementStart } from './index.ts';
 
@@ -282,16 +283,20 @@ function expectAgreement(sql: string): StatementKind {
 }
 
 describe('classify', () => {
-  it('agrees with SQLite on generated statements', () => {
-    const kinds = new Set<StatementKind>();
-    fc.assert(
-      fc.property(texts, (sql) => {
-        kinds.add(expectAgreement(sql));
-      }),
-      SEARCH,
-    );
-    expect(kinds.size).toBe(20);
-  }, 600_000);
+  longTest(
+    'agrees with SQLite on generated statements',
+    () => {
+      const kinds = new Set<StatementKind>();
+      fc.assert(
+        fc.property(texts, (sql) => {
+          kinds.add(expectAgreement(sql));
+        }),
+        SEARCH,
+      );
+      expect(kinds.size).toBe(20);
+    },
+    600_000,
+  );
 
   const NUMBERS = [
     '1',

@@ -1,6 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type DiskCall, SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
+import { longTest } from '../../../test/support/long-test.ts';
 import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 import {
   type Configuration,
@@ -384,19 +385,22 @@ describe('snapshots', () => {
     await log.close();
   });
 
-  it('become durable while they are written, because one sync at the end would delay the log', async () => {
-    const { log } = await open();
-    await log.persist([append(1, entry(1))]);
-    const random = new SeededRandom(5);
-    const content = new Uint32Array(5 * 1024 * 1024).map(() => random.uint32());
-    calls.length = 0;
-    const writer = await log.beginSnapshot(info(1), content.byteLength, 0);
-    await writer.write(new Uint8Array(content.buffer));
-    const isSync = ({ kind, name }: DiskCall) => kind === 'sync' && name.includes('snapshot');
-    expect(calls.filter(isSync)).toHaveLength(2);
-    await writer.finish();
-    await log.close();
-  });
+  longTest(
+    'become durable while they are written, because one sync at the end would delay the log',
+    async () => {
+      const { log } = await open();
+      await log.persist([append(1, entry(1))]);
+      const random = new SeededRandom(5);
+      const content = new Uint32Array(5 * 1024 * 1024).map(() => random.uint32());
+      calls.length = 0;
+      const writer = await log.beginSnapshot(info(1), content.byteLength, 0);
+      await writer.write(new Uint8Array(content.buffer));
+      const isSync = ({ kind, name }: DiskCall) => kind === 'sync' && name.includes('snapshot');
+      expect(calls.filter(isSync)).toHaveLength(2);
+      await writer.finish();
+      await log.close();
+    },
+  );
 
   it('remove all segments up to the snapshot if trailing is 0', async () => {
     const { log } = await open();

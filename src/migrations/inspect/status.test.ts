@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '../../../test/support/long-test.ts';
 import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import { schemaAccess } from '../../client/index.ts';
 import { defineMigrations } from '../define.ts';
@@ -15,7 +16,7 @@ const BY_OPERATOR = { namespace: 'app', by: 'operator', reason: '' };
 const OLD = defineMigrations({ entries: [TABLE] });
 const NEW = defineMigrations({ entries: [TABLE, OFF] });
 
-test('of three instances, only the dead one is suggested for exclusion', () =>
+longTest('of three instances, only the dead one is suggested for exclusion', () =>
   story(81, async (world) => {
     const operator = world.client('operator');
     const outside = operator.database('app');
@@ -39,7 +40,8 @@ test('of three instances, only the dead one is suggested for exclusion', () =>
     expect(report?.waits[0]?.participants.map(({ id }) => id).sort()).toEqual([one, three].sort());
     const { waits = [] } = (await copies[1]?.schema.plan())?.[0] ?? {};
     expect(waits.map(({ commands }) => commands)).toEqual([[['exclude', three]]]);
-  }));
+  }),
+);
 
 test('the status still lists a backfill whose instance stopped midway', () =>
   story(83, async (world) => {

@@ -68,34 +68,37 @@ longTest(
     }),
 );
 
-test('a failing task is reported and tried again; one for the whole cluster runs once; clients run none of the tasks for nodes', () =>
-  story(42, async (world) => {
-    let failures = 2;
-    let wrong = 0;
-    const runs: string[] = [];
-    const once = nodeTask('once', {
-      once: 'cluster',
-      run: ({ node }) => {
-        if (failures-- > 0) throw new Error('no space');
-        runs.push(node);
-      },
-    });
-    const never = nodeTask('never', { once: 'node', run: () => void wrong++ });
-    const migrations = defineMigrations({ entries: [TABLE, once, never] });
-    const copies = ['a', 'b', 'c'].map((id) => new Copy(world, id, migrations));
-    await Promise.all(copies.map(({ schema }) => schema.ready()));
-    await until(world, 'its end', () => runs.length > 0);
-    await world.sleep(20_000);
-    expect(runs.length).toBe(1);
-    expect(wrong).toBe(0);
-    expect(await tasks(copies[0].database)).toEqual(['once *']);
-    const told = copies.flatMap(({ events }) => events.filter(({ kind }) => kind === 'task'));
-    expect(told).toMatchObject([
-      { name: 'once', error: { code: 'HOOK_FAILED' } },
-      { name: 'once' },
-    ]);
-    expect(String(told[0] && 'error' in told[0] && told[0].error)).toMatch(/no space/);
-  }));
+longTest(
+  'a failing task is reported and tried again; one for the whole cluster runs once; clients run none of the tasks for nodes',
+  () =>
+    story(42, async (world) => {
+      let failures = 2;
+      let wrong = 0;
+      const runs: string[] = [];
+      const once = nodeTask('once', {
+        once: 'cluster',
+        run: ({ node }) => {
+          if (failures-- > 0) throw new Error('no space');
+          runs.push(node);
+        },
+      });
+      const never = nodeTask('never', { once: 'node', run: () => void wrong++ });
+      const migrations = defineMigrations({ entries: [TABLE, once, never] });
+      const copies = ['a', 'b', 'c'].map((id) => new Copy(world, id, migrations));
+      await Promise.all(copies.map(({ schema }) => schema.ready()));
+      await until(world, 'its end', () => runs.length > 0);
+      await world.sleep(20_000);
+      expect(runs.length).toBe(1);
+      expect(wrong).toBe(0);
+      expect(await tasks(copies[0].database)).toEqual(['once *']);
+      const told = copies.flatMap(({ events }) => events.filter(({ kind }) => kind === 'task'));
+      expect(told).toMatchObject([
+        { name: 'once', error: { code: 'HOOK_FAILED' } },
+        { name: 'once' },
+      ]);
+      expect(String(told[0] && 'error' in told[0] && told[0].error)).toMatch(/no space/);
+    }),
+);
 
 longTest('a crashing hook after a migration does not undo it, is reported and runs again', () =>
   story(43, async (world) => {
@@ -140,7 +143,7 @@ longTest('a crashing hook after a migration does not undo it, is reported and ru
   }),
 );
 
-test('nothing is applied while the hook before it fails', () =>
+longTest('nothing is applied while the hook before it fails', () =>
   story(44, async (world) => {
     let failing = true;
     const beforeAll = (): void => {
@@ -156,7 +159,8 @@ test('nothing is applied while the hook before it fails', () =>
     failing = false;
     await copy.schema.ready();
     expect(copy.schema.reports).toMatchObject([{ version: 1 }]);
-  }));
+  }),
+);
 
 test('hanging code is rolled back, and others continue to write', () =>
   story(45, async (world) => {

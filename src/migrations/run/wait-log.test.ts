@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '../../../test/support/long-test.ts';
 import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
 import { defineMigrations, sqlMigration } from '../index.ts';
 import { waitLog } from './wait-log.ts';
@@ -33,13 +34,14 @@ test('a reason is repeated every minute, and a new one is logged at once', () =>
   expect(logged).toEqual([0, 60, 120, 130, 190]);
 });
 
-test('an instance that serves while its contract waits logs nothing', () =>
+longTest('an instance that serves while its contract waits logs nothing', () =>
   story(2, async (world) => {
     await new Copy(world, 'older', defineMigrations({ entries: [FIRST] })).schema.ready();
     const newer = new Copy(world, 'newer', dropping('contract'));
     await until(world, 'several rounds', () => newer.count('blocked') > 2);
     expect(newer.warnings).toEqual([]);
-  }));
+  }),
+);
 
 test('an instance that leaves the migrations to others logs what it lacks', () =>
   story(3, async (world) => {

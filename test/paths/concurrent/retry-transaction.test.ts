@@ -121,14 +121,17 @@ test('a transaction after a commit takes the lock before it sees the time, since
   expect(await stack.run(audit.query('select x from t'))).toHaveLength(1);
 });
 
-test('transactions that all meet the end of a second do not take the lock for contention', async () => {
-  const order = () => shop.transaction(stamped(400), { mode: 'concurrent', retries: 3 });
-  const [{ ms }] = await stack.run(shop.query("select unixepoch('subsec') * 1000 % 1000 as ms"));
-  await stack.run(stack.sleep(1_800 - Number(ms)));
-  await stack.run(Promise.all(Array.from({ length: 60 }, order)));
-  const seconds = await stack.run(shop.query('select distinct x from t'));
-  expect([runs, seconds.length]).toEqual([120, 1]);
-});
+longTest(
+  'transactions that all meet the end of a second do not take the lock for contention',
+  async () => {
+    const order = () => shop.transaction(stamped(400), { mode: 'concurrent', retries: 3 });
+    const [{ ms }] = await stack.run(shop.query("select unixepoch('subsec') * 1000 % 1000 as ms"));
+    await stack.run(stack.sleep(1_800 - Number(ms)));
+    await stack.run(Promise.all(Array.from({ length: 60 }, order)));
+    const seconds = await stack.run(shop.query('select distinct x from t'));
+    expect([runs, seconds.length]).toEqual([120, 1]);
+  },
+);
 
 test('a transaction that shows the time and pauses for over a second runs only twice', async () => {
   const work = (tx: Transaction) =>

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { loadSqlite } from '../../../../proof/sim/platform.ts';
+import { longTest } from '../../../../test/support/long-test.ts';
 import { World } from '../../../../test/support/machine/world.ts';
 import { SeededRandom, type Value } from '../../../common/base/index.ts';
 import { ExtensionRowsReader } from '../../../common/wire/index.ts';
@@ -156,7 +157,7 @@ describe('short reads', () => {
     expect(reads.rows('select count(*) from t')).toEqual([[0]]);
   });
 
-  it('each get a full budget, however many came before', () => {
+  longTest('each get a full budget, however many came before', () => {
     const reads = new Reads();
     reads.change(`insert into t(x) ${many(200).replace('n, printf', 'printf')}`);
     for (let i = 0; i < 1_000; i++) {

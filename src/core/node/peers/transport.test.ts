@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { TestClock } from '../../../../test/fakes/test-clock.ts';
 import { TestNetwork } from '../../../../test/fakes/test-network.ts';
+import { longTest } from '../../../../test/support/long-test.ts';
 import {
   type Logger,
   logIndex,
@@ -177,18 +178,21 @@ function stop(): void {
 const send = (id: NodeId): void =>
   transport.send([{ to: id, address: member(id).address, message: answer }]);
 
-test('connections are kept for only a few of thousands of claimed ids, and for all members', async () => {
-  serve('n2:1', 2n);
-  send(2n);
-  for (let i = 0; i < 5_000; i++) {
-    transport.send([{ to: BigInt(10 + i), address: `nowhere:${i}`, message: answer }]);
-  }
-  expect(transport.peers.size).toBe(17);
-  await clock.advance(10);
-  send(2n);
-  expect(network.dialled.filter((address) => address === 'n2:1')).toHaveLength(1);
-  stop();
-});
+longTest(
+  'connections are kept for only a few of thousands of claimed ids, and for all members',
+  async () => {
+    serve('n2:1', 2n);
+    send(2n);
+    for (let i = 0; i < 5_000; i++) {
+      transport.send([{ to: BigInt(10 + i), address: `nowhere:${i}`, message: answer }]);
+    }
+    expect(transport.peers.size).toBe(17);
+    await clock.advance(10);
+    send(2n);
+    expect(network.dialled.filter((address) => address === 'n2:1')).toHaveLength(1);
+    stop();
+  },
+);
 
 test('the leader is answered, though the snapshot that it has sent is from before it was a member', async () => {
   const [second, third] = [serve('n2:1', 2n), serve('n3:1', 3n)];

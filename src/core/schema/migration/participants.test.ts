@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { longTest } from '../../../../test/support/long-test.ts';
 import {
   Backfill,
   Release,
@@ -118,7 +119,7 @@ describe('tables of participants stay small', () => {
     expect(ids()).toBe('d e');
   });
 
-  it('manifests that nobody has any more are dropped when they become many', () => {
+  longTest('manifests that nobody has any more are dropped when they become many', () => {
     const cluster = new SchemaCluster();
     const release = (i: number) => {
       const data = new Backfill(`${i}`, { table: 't', key: 'id', rows: 1, run: `${i}` });

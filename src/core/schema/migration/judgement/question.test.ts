@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { longTest } from '../../../../../test/support/long-test.ts';
 import { brokenStatements } from '../../../../../test/support/machine/broken-statements.ts';
 import { must } from '../../../../common/base/index.ts';
 import { statementShape } from '../../../../common/sql/index.ts';
@@ -228,7 +229,7 @@ test('a REPLACE may leave a new column to a trigger', () => {
   expect(judged('replace into customer (id, name) values (?, ?)', migration)).toBeUndefined();
 });
 
-test('statements that go on as before raise no alarm', () => {
+longTest('statements that go on as before raise no alarm', () => {
   for (const migration of HARMLESS_MIGRATIONS) {
     for (const statement of HARMLESS_STATEMENTS) {
       expect([migration, statement, judged(statement, migration)]).toEqual([
