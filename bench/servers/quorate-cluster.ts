@@ -156,7 +156,8 @@ export class QuorateCluster implements BenchCluster {
 
   /** Starts a replica, and waits until it answers reads itself. The caller must kill it. */
   async startReplica(options: Pick<NodeOptions, 'dir' | 'memoryBytes'>): Promise<WorkerProcess> {
-    const all = { ...options, replica: true, join: this.addresses, tls: this.#tls };
+    const join = this.hosts.nodes.map(({ address }) => address);
+    const all = { ...options, replica: true, join, tls: this.#tls };
     return await this.#startNode(JSON.stringify(all));
   }
 

@@ -7,9 +7,16 @@ import type { Contestant } from './contest.ts';
 import { concurrently } from './postgres-rows.ts';
 import type { Row } from './row.ts';
 import type { Stage } from './stage.ts';
-import { NATIVE, type StandardSystem, standardSystems, verify } from './standard-systems.ts';
+import {
+  loaded,
+  NATIVE,
+  type StandardAccess,
+  type StandardSystem,
+  standardSystems,
+  verify,
+} from './standard-systems.ts';
 
-interface StandardLoad extends Omit<Load, 'seconds' | 'firstClient'> {
+interface StandardLoad extends Omit<Load, 'seconds' | 'firstClient'>, StandardAccess {
   readonly work: StandardWork;
 }
 
@@ -33,10 +40,10 @@ async function warmContestant(
   const name = load.concurrent ? concurrently(system.name) : system.name;
   const clients = kind === 'native' ? 1 : load.clients;
   const run: Contestant['run'] = async (seconds) =>
-    await loadOnAll(await system.instances(), { ...load, clients, seconds });
-  const isRemote = kind === 'quorate' && load.remote === true;
+    await loadOnAll(await loaded(system, load), { ...load, clients, seconds });
+  const way = kind === 'quorate' ? `remote: ${load.remote}, on replicas: ${load.onReplicas}` : '';
   const seconds = stage.warmUpSeconds * warmUpShare(system, load);
-  await stage.once(`warm-up of ${name} for ${load.work}, remote: ${isRemote}`, () => run(seconds));
+  await stage.once(`warm-up of ${name} for ${load.work}, ${way}`, () => run(seconds));
   return {
     name,
     directories,
@@ -85,6 +92,8 @@ export const STANDARD_ROWS: readonly Row[] = [
   standardRow('remote', 'Northwind through `connect()`', { ...SHOP, remote: true }),
   standardRow('1', 'Northwind, one client', { ...SHOP, clients: 1 }),
   standardRow('1-lease', 'Northwind, one client with `lease`', { ...LEASED_SHOP, clients: 1 }),
+  // Last of its workload, since the replicas keep running.
+  standardRow('replicas', 'Northwind on replicas', { ...SHOP, onReplicas: true }),
   standardRow('12', 'TPC-C mix, 12 clients', TERMINALS, { isFirst: true }),
   standardRow('remote', 'TPC-C mix through `connect()`', { ...TERMINALS, remote: true }),
 ];

@@ -18,8 +18,22 @@ export interface StandardSystem {
   pids(): readonly number[];
   /** For Quorate, the leader's instance is the last. */
   instances(): Promise<readonly WorkerProcess[]>;
+  /** Returns as many further instances, each with a replica. The first call starts them. */
+  replicas?(): Promise<readonly WorkerProcess[]>;
   /** Throws if the system escapes the delays of its simulated hosts. */
   checkDelays?(): Promise<void>;
+}
+
+export interface StandardAccess extends Access {
+  readonly onReplicas?: true;
+}
+
+/** Returns the instances that have the clients. */
+export function loaded(
+  { instances, replicas = instances }: StandardSystem,
+  { onReplicas }: StandardAccess,
+): Promise<readonly WorkerProcess[]> {
+  return onReplicas ? replicas() : instances();
 }
 
 /** Quorate's default cache holds all the data, so the others get one that does too. */
@@ -41,14 +55,23 @@ async function startQuorate(
   const cluster = await stage.quorateFor(work, THREE_HOSTS, build);
   const sql = [...STANDARD[work].statements('sqlite'), 'analyze'];
   await (await cluster.leader()).ask({ order: 'run', sql });
+  const replicas: WorkerProcess[] = [];
   return {
     name: build.name,
     kind: 'quorate',
     directories: cluster.directories,
-    pids: () => cluster.pids,
+    pids: () => [...cluster.pids, ...replicas.map(({ pid }) => pid)],
     instances: async () => {
       const leader = await cluster.leaderIndex();
       return Array.from({ length: NODES }, (_, i) => cluster.at((leader + 1 + i) % NODES));
+    },
+    replicas: async () => {
+      while (replicas.length < NODES) {
+        const replica = await cluster.startReplica({ dir: stage.directory });
+        stage.atEnd(() => replica.kill(), work);
+        replicas.push(replica);
+      }
+      return replicas;
     },
     checkDelays: () => stage.checkQuorateDelays(cluster),
   };
@@ -109,11 +132,13 @@ export function standardSystems(stage: Stage, work: StandardWork): Promise<Stand
 export async function verify(
   systems: readonly StandardSystem[],
   work: StandardWork,
-  access: Access,
+  access: StandardAccess,
 ): Promise<void> {
   const seen = new Map<string, { readonly name: string; readonly digest: string }>();
-  const check = async ({ name, instances }: StandardSystem): Promise<void> => {
-    const all = await instances();
+  const check = async (system: StandardSystem): Promise<void> => {
+    const { name } = system;
+    // The members have acknowledged the writes of earlier rows.
+    const all = [...new Set([...(await system.instances()), ...(await loaded(system, access))])];
     let writes = 0;
     for (const instance of all) {
       const { acknowledged, answers } = await instance.evidence(work, access);
