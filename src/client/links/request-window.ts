@@ -122,6 +122,8 @@ export class RequestWindow {
   /** For each tenant, the number of unanswered requests that may wait for a write lock, and that of all others. */
   readonly #writersOf = new Map<string, number>();
   readonly #othersOf = new Map<string, number>();
+  /** For each database, the number of writes on an earlier connection, which none on this one may overtake. */
+  readonly earlierWrites = new Map<string, number>();
 
   /** Call this before the first request. `hasReserves` is the server's feature `RESERVES_PER_DATABASE`. */
   open(size: number, hasReserves: boolean): void {
@@ -142,6 +144,11 @@ export class RequestWindow {
     return this.#unanswered.values();
   }
 
+  /** Returns the queued requests that may have to wait for a write lock. */
+  queuedWriters(): readonly Waiter[] {
+    return KINDS.filter(mayWait).flatMap((kind) => [...this.#waiting[kind].values()].flat());
+  }
+
   /** Whether a new request may be sent now, without overtaking a queued one. */
   isFree(kind: SenderKind, share: Share): boolean {
     const queues = this.#waiting[kind];
@@ -149,6 +156,7 @@ export class RequestWindow {
   }
 
   #fits(kind: SenderKind, { tenant, database }: Share): boolean {
+    if (mayWait(kind) && this.earlierWrites.has(database)) return false;
     const needsWritersSlot = mayWait(kind) && !this.#writersTo.adds(database);
     if (needsWritersSlot) {
       const isKept = this.#writersTo.size === 0 && this.#writersTo.counts.has(database);

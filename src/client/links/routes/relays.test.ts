@@ -218,6 +218,56 @@ test('a read that takes seconds to send keeps its connection', async () => {
   expect((await cluster.until(read))?.n).toBe(200_000);
 });
 
+describe('writes that nobody awaits keep their order', () => {
+  /** Begins a write every 100 ms, after `first` if that is given, and expects the table to have them in that order. */
+  async function expectOrder(cluster: RelayingCluster, db: Database, first?: Promise<unknown>) {
+    const values = Array.from({ length: 30 }, (_, i) => i + 1);
+    const calls = [first];
+    for (const value of values) {
+      calls.push(db.execute(INSERT, [value]));
+      await cluster.run(100);
+    }
+    await cluster.until(Promise.all(calls));
+    const rows = await cluster.until(db.query('SELECT v FROM t WHERE v > 0 ORDER BY rowid'));
+    expect(rows.map(({ v }) => v)).toEqual(values);
+  }
+
+  async function connected() {
+    const cluster = await RelayingCluster.started();
+    const { db } = cluster.client('app');
+    await cluster.until(db.execute(INSERT, [0]));
+    return { cluster, db };
+  }
+
+  test('if a relay replaces their stalled connection, and reads go on', async () => {
+    const { cluster, db } = await connected();
+    const mend = cluster.block('app', 1n);
+    cluster.scheduler.after(1_800, () => void db.first('SELECT 1').then(mend));
+    await expectOrder(cluster, db);
+    expect(cluster.dialled).not.toEqual([]);
+  });
+
+  test('if they were queued on that connection, behind a read', async () => {
+    const { cluster, db } = await connected();
+    cluster.block('app', 1n);
+    const read = db.first('SELECT 1');
+    await cluster.run(1_050);
+    const burst = Array.from({ length: 10 }, (_, i) => db.execute(INSERT, [-1 - i]));
+    await expectOrder(cluster, db, Promise.all([read, ...burst]));
+    const rows = await cluster.until(db.query('SELECT v FROM t WHERE v < 0 ORDER BY rowid'));
+    expect(rows.map(({ v }) => v)).toEqual(burst.map((_, i) => -1 - i));
+  });
+
+  test('if a direct connection replaces a slow relay', async () => {
+    const cluster = await RelayingCluster.started();
+    const { db, mend } = await cutOffClient(cluster);
+    const relay = cluster.address(cluster.relay());
+    cluster.network.narrow((from, to) => from === 'app' && to === relay, 0.5);
+    mend();
+    await expectOrder(cluster, db);
+  });
+});
+
 describe('a frozen relay', () => {
   /** Returns for how long a writer pauses, whose open transaction has the write lock when the node freezes. */
   async function pauseOf(frozen: 'relay' | 'leader', entry: 'members' | 'balancer' = 'members') {
