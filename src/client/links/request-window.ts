@@ -35,7 +35,12 @@ export interface Share {
 
 export const NO_SHARE: Share = { tenant: '', database: '' };
 
-export interface Waiter extends Share {
+interface WindowRequest extends Share {
+  /** Settles when the request has ended. Missing if nobody waits for that. */
+  readonly answer?: Promise<unknown>;
+}
+
+export interface Waiter extends WindowRequest {
   readonly sender: Sender;
   send(): void;
 }
@@ -44,7 +49,7 @@ export type RowsResponse = Extract<ExtensionResponse, { type: 'rows' }>;
 export type FinalResponse = Extract<ExtensionResponse, { request: number }>;
 
 /** Handles the answers of the server to a request. */
-export interface Pending extends Share {
+export interface Pending extends WindowRequest {
   /** Clock.now() in ms after which nobody waits for the answer. */
   readonly until: number;
   /** Priority class that the request had when it was sent. Its sender's class may change afterwards. */
@@ -123,7 +128,7 @@ export class RequestWindow {
   readonly #writersOf = new Map<string, number>();
   readonly #othersOf = new Map<string, number>();
   /** For each database, the number of writes on an earlier connection, which none on this one may overtake. */
-  readonly earlierWrites = new Map<string, number>();
+  readonly #earlierWrites = new Map<string, number>();
 
   /** Call this before the first request. `hasReserves` is the server's feature `RESERVES_PER_DATABASE`. */
   open(size: number, hasReserves: boolean): void {
@@ -144,9 +149,23 @@ export class RequestWindow {
     return this.#unanswered.values();
   }
 
-  /** Returns the queued requests that may have to wait for a write lock. */
-  queuedWriters(): readonly Waiter[] {
-    return KINDS.filter(mayWait).flatMap((kind) => [...this.#waiting[kind].values()].flat());
+  /** Holds writes back until those of `former` to the same database have ended. Calls `onEnd` after each of those. */
+  follow(former: RequestWindow, onEnd: () => void): void {
+    const sent = former.all().filter(({ senderKind }) => mayWait(senderKind));
+    const queued = KINDS.filter(mayWait).flatMap((kind) => [...former.#waiting[kind].values()]);
+    for (const { database, answer } of [...sent, ...queued.flat()]) {
+      if (answer === undefined) continue;
+      addToCount(this.#earlierWrites, database, 1);
+      void answer.catch(NOTHING).then(() => {
+        addToCount(this.#earlierWrites, database, -1);
+        onEnd();
+      });
+    }
+  }
+
+  /** Whether a request must wait for the writes of an earlier connection. */
+  isHeld(kind: SenderKind, database: string): boolean {
+    return mayWait(kind) && this.#earlierWrites.has(database);
   }
 
   /** Whether a new request may be sent now, without overtaking a queued one. */
@@ -156,7 +175,7 @@ export class RequestWindow {
   }
 
   #fits(kind: SenderKind, { tenant, database }: Share): boolean {
-    if (mayWait(kind) && this.earlierWrites.has(database)) return false;
+    if (this.isHeld(kind, database)) return false;
     const needsWritersSlot = mayWait(kind) && !this.#writersTo.adds(database);
     if (needsWritersSlot) {
       const isKept = this.#writersTo.size === 0 && this.#writersTo.counts.has(database);
