@@ -117,6 +117,18 @@ describe('a lenient module', () => {
     },
   );
 
+  test('still learns from an error that a column is missing', async () => {
+    const { deploy, list } = newTarget();
+    const text = `export async function up(tx) {
+      await tx.executeMultiple("create table t (x); insert into t values ('a')");
+      await tx.execute('update t set x = "legacy"').catch(() => {});
+      await tx.execute('insert into t (x) select "x" from (select 1)').catch(() => {});
+      await tx.query('select "y" from t').catch(() => tx.execute("alter table t add y default 'b'"));
+    }`;
+    await deploy(await folder({ '1.mjs': text }, { handle: (tx) => tx, lenientUntil: '1' }));
+    expect(await list('select x || y from t')).toBe('ab');
+  });
+
   test('may have such strings in scripts and batches', async () => {
     const { deploy, list } = newTarget();
     const text = `export async function up(tx) {

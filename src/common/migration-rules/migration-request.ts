@@ -263,9 +263,17 @@ const REQUESTS = {
   /**
    * Begins the write transaction of a migration that is a function rather than SQL. The instance then sends the
    * function's statements in this session. `checksum` is '' if the instance sends none. `mayRerun`: the client sends
-   * 'abandon', and understands the outcome 'rerun', after which it begins the migration again.
+   * 'abandon', and understands the outcome 'rerun', after which it begins the migration again. `quotedStrings`: a
+   * lenient function has failed on an unknown name in double quotes, so this run takes such names for strings.
    */
-  begin: { ...CLAIM, ...OPTIONS, ...WITH_REPEATABLE, checksum: REMARK, mayRerun: optional(flag) },
+  begin: {
+    ...CLAIM,
+    ...OPTIONS,
+    ...WITH_REPEATABLE,
+    checksum: REMARK,
+    mayRerun: optional(flag),
+    quotedStrings: optional(flag),
+  },
   end: { run: WORD },
   /** Rolls back a function that has thrown, and may also answer 'rerun'. An older leader refuses it. */
   abandon: { run: WORD },

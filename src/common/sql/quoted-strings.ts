@@ -5,6 +5,8 @@
 const HINT = '/*quorate:dqs*/';
 /** A node puts EXPLAIN before a statement in order to examine it. */
 const EXPLAINED_HINT = `EXPLAIN ${HINT}`;
+/** The end of SQLite's message about an unknown name in double quotes. */
+export const QUOTED_STRING_ADVICE = 'should this be a string literal in single-quotes?';
 
 export function withQuotedStrings(sql: string): string {
   return sql.includes('"') ? HINT + sql : sql;

@@ -16,6 +16,7 @@ import {
   stallText,
   upgradeFirst,
 } from '../../common/migration-rules/index.ts';
+import { QUOTED_STRING_ADVICE } from '../../common/sql/index.ts';
 import { isUnknownToLeader } from '../compat/older-leader.ts';
 import { checksumOf } from '../define.ts';
 import { typeormRefusal, unlikeTypeorm } from '../inspect/unlike-typeorm.ts';
@@ -205,22 +206,35 @@ async function runCode(applier: Applier, step: CodeStep, due: DueMigration): Pro
     );
     if (refusal !== undefined) throw refusal;
   }
+  let quotedStrings = false;
   for (;;) {
-    const result = await runCodeOnce(applier, step, due);
-    if (result.outcome !== 'rerun') return result;
+    const result = await runCodeOnce(applier, step, due, quotedStrings);
+    if (result === 'quoted strings') quotedStrings = true;
+    else if (result.outcome !== 'rerun') return result;
   }
 }
 
-/** Runs a migration's function inside a transaction that the leader keeps open for it. */
+/**
+ * Runs a migration's function inside a transaction that the leader keeps open for it. Returns 'quoted strings' if
+ * a lenient one has failed for want of those. It does not get them at once, since it may catch that error to test for a column.
+ */
 async function runCodeOnce(
   applier: Applier,
   step: CodeStep,
   { migrations, claim }: DueMigration,
-): Promise<ApplyResult> {
+  quotedStrings: boolean,
+): Promise<ApplyResult | 'quoted strings'> {
   const { client, onEvent } = applier;
   const { namespace, name, run } = claim;
   const options = optionsOf(migrations, step);
-  const begin = { op: 'begin', checksum: checksumOf(step), mayRerun: true, ...claim, ...options };
+  const begin = {
+    op: 'begin',
+    checksum: checksumOf(step),
+    mayRerun: true,
+    quotedStrings,
+    ...claim,
+    ...options,
+  };
   const call = { ...callFor(step), idleMs: step.idleMs };
   const open = await client.access.openMigration(JSON.stringify(begin), call);
   const begun = parseApplyResult(open.begun);
@@ -250,6 +264,8 @@ async function runCodeOnce(
     if (answer?.outcome === 'rerun') return answer;
     // Without the leader's answer, the function may have failed only because this was its first run.
     if (answer instanceof QuorateError && isUnrelatedToMigration(answer)) throw answer;
+    if (step.origin?.isLenient && !quotedStrings && failure.message.includes(QUOTED_STRING_ADVICE))
+      return 'quoted strings';
     // Tell the leader that the migration failed. It sees only the SQL, and not an exception in the migration function.
     if (!isUnrelatedToMigration(failure) && !applier.isClosed()) {
       const reason = failure.message.slice(0, REASON_MAX);

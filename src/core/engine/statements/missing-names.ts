@@ -1,5 +1,10 @@
 import { fromUtf8, QuorateError, SQLITE, utf8 } from '../../../common/base/index.ts';
-import { createsFromQuery, definitionParts, quoteIdentifier } from '../../../common/sql/index.ts';
+import {
+  createsFromQuery,
+  definitionParts,
+  QUOTED_STRING_ADVICE,
+  quoteIdentifier,
+} from '../../../common/sql/index.ts';
 import type { Execution } from '../execution.ts';
 import { exactNames } from './exact-names.ts';
 
@@ -37,7 +42,7 @@ function nameIn({ message }: QuorateError): string | undefined {
 }
 
 function missingName(error: QuorateError, name: string, offset: number): QuorateError {
-  const message = `${MISSING}"${name}" - should this be a string literal in single-quotes?`;
+  const message = `${MISSING}"${name}" - ${QUOTED_STRING_ADVICE}`;
   const { code, rawCode, extendedCode } = error;
   return new QuorateError(code, message, { rawCode, extendedCode, offset });
 }

@@ -7,10 +7,12 @@ export class LenientFunction {
   /** The tables that the function has deleted from or dropped, in lower case. They may lose rows. */
   readonly reduced = new Set<string>();
   readonly #sql: InternalSql;
+  readonly #hasQuotedStrings: boolean;
   #unchecked: string | undefined;
 
-  constructor(sql: InternalSql) {
+  constructor(sql: InternalSql, hasQuotedStrings: boolean) {
     this.#sql = sql;
+    this.#hasQuotedStrings = hasQuotedStrings;
   }
 
   /** Call this before each statement. Throws like `checkLastStatement`. */
@@ -19,7 +21,8 @@ export class LenientFunction {
     const change = changeOf(wordsOf(statement));
     if (change.kind === 'delete' || change.kind === 'drop-table') this.reduced.add(change.table);
     // A driver that asks for strings in double quotes itself gets them unchecked, as in any other migration.
-    if (change.kind === 'insert' && !allowsQuotedStrings(statement)) this.#unchecked = statement;
+    const isChecked = this.#hasQuotedStrings && !allowsQuotedStrings(statement);
+    if (change.kind === 'insert' && isChecked) this.#unchecked = statement;
   }
 
   /**

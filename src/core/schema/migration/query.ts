@@ -1,5 +1,10 @@
 import { DQLITE, QuorateError, type Value } from '../../../common/base/index.ts';
-import { classify, firstKeyword, splitStatements } from '../../../common/sql/index.ts';
+import {
+  classify,
+  firstKeyword,
+  QUOTED_STRING_ADVICE,
+  splitStatements,
+} from '../../../common/sql/index.ts';
 import {
   type Connection,
   type DoubleQuotes,
@@ -92,8 +97,6 @@ export function isRejection(error: unknown): error is QuorateError {
 }
 
 const SNIPPET_CHARACTERS = 120;
-/** The end of the engine's message about an unknown name in double quotes. */
-const QUOTED_STRING = 'should this be a string literal in single-quotes?';
 export const LENIENT_REMEDY =
   'If the file is already applied elsewhere and must not change, load its directory with lenientUntil (--lenient-until)';
 
@@ -112,7 +115,7 @@ export function statementFailure(
   const code = error.code === 'SQLITE_INTERRUPT' ? error.code : 'MIGRATION_FAILED';
   const snippet = statement.replace(/\s+/g, ' ').trim().slice(0, SNIPPET_CHARACTERS);
   const { message, rawCode, extendedCode, offset } = error;
-  const remedy = message.endsWith(QUOTED_STRING) ? ` ${LENIENT_REMEDY}` : '';
+  const remedy = message.endsWith(QUOTED_STRING_ADVICE) ? ` ${LENIENT_REMEDY}` : '';
   const details = { rawCode, extendedCode, offset, statementIndex, cause: error };
   return new QuorateError(
     code,

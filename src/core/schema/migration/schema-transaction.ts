@@ -70,6 +70,7 @@ export interface MigrationContext extends CompatibilityContext {
     MigrationOptions & {
       readonly change?: string | undefined;
       readonly mayRerun?: boolean | undefined;
+      readonly quotedStrings?: boolean | undefined;
     };
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly startedMs: number;
@@ -191,9 +192,11 @@ export class SchemaTransaction {
   constructor(context: MigrationContext, script: SchemaScript | undefined) {
     const { store, request } = context;
     this.context = context;
-    this.quotes = request.lenient ? 'names-and-texts' : undefined;
+    const hasQuotedStrings = (script ? request.lenient : request.quotedStrings) === true;
+    this.quotes = hasQuotedStrings ? 'names-and-texts' : undefined;
     this.#script = script;
-    if (request.lenient && !script) this.#lenientFunction = new LenientFunction(store.sql);
+    if (request.lenient && !script)
+      this.#lenientFunction = new LenientFunction(store.sql, hasQuotedStrings);
     // The last step of a column change works on the schema that it finds.
     const mayUndo = changeOfStep(context, 'drop') === undefined;
     this.#overtaking = mayUndo ? appliedFirst(context, request.overtakenBy) : [];
