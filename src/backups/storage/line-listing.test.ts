@@ -49,6 +49,13 @@ test.each([
   expect(await retain(archive, second)).toHaveLength(1);
 });
 
+test('a line that has some history of the new one is kept if another cluster continues it (LINE)', async () => {
+  const { archive, second } = twoLines('b');
+  archive.addBackup(40);
+  expect(await retain(archive, second)).toEqual(['2-one', '22-oneline2', '40-one']);
+  await expect(archive.restorePoint()).rejects.toThrow('--cluster oneline1');
+});
+
 test('a line that still grows is kept, and a restore asks for a line (LINE)', async () => {
   const { archive, second } = twoLines('a');
   expect(await retain(archive, second)).toHaveLength(2);

@@ -26,8 +26,11 @@ export async function listLines(
     const known = new Map(anchor && [[anchor.index, anchor.checksum]]);
     const sameHistory: string[] = [];
     for (const earlier of lines.filter((each) => each.end > endWhenBegun(each, { branch }))) {
-      // If a line begins without a revert, its own members archive into the earlier one until they hear of it.
-      const files = foldersOfCluster(folders, earlier.name).flatMap(logFilesIn);
+      // If a line begins without a revert, its own members archive into the earlier one until they hear of it. That
+      // explains only the growth of their folder: another cluster may have gone further in a later one.
+      const files = foldersOfCluster(folders, earlier.name)
+        .filter((folder) => lastIndexIn(folder) === earlier.end)
+        .flatMap(logFilesIn);
       const equal = await compareEntries(reader, files, known, signal);
       if (equal !== 'different' && equal.size > 0) sameHistory.push(earlier.name);
     }

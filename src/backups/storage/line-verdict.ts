@@ -11,7 +11,7 @@ export interface ListedLine {
   readonly end: number;
   /** How it began; undefined = it is the first line, or a release up to 0.5.0 has written it. */
   readonly branch: Branch | 'unreadable' | undefined;
-  /** The earlier lines that have this line's first anchor, so that they have grown by its own history. */
+  /** The earlier lines whose furthest folder has this line's first anchor, so that they have grown by its own history. */
   readonly sameHistory: readonly string[];
 }
 
