@@ -193,6 +193,14 @@ test.each([
   LIMIT_MS,
 );
 
+test.fails(
+  'an upload that the other cluster removes before they part leaves no files (TIDY)',
+  async () => {
+    await runBackupSeed(options, 9_810_069);
+  },
+  LIMIT_MS,
+);
+
 test('a seed with backups gives the same run each time', async () => {
   expect(await runBackupSeed(options, 2)).toEqual(await runBackupSeed(options, 2));
 });
