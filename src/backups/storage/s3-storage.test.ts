@@ -26,6 +26,32 @@ test('listing a large folder after a file name returns only the first few files'
   }
 });
 
+test('a backup is not uploaded over one of the same name (KEPT)', async () => {
+  const server = await S3Server.start();
+  try {
+    const storage = openBucket({ to: 's3://bucket/here', s3: server.options }, tmpdir());
+    const manifest = {
+      time: 1_000,
+      index: 1,
+      cluster: 'one',
+      period: 0,
+      node: 'n1:1',
+      databases: [],
+    };
+    const publish = async (content: string) => {
+      const staged = await storage.stage('same-name');
+      writeFileSync(join(staged, 'app.sqlite'), content);
+      await storage.publish(staged, manifest, async () => {}, new AbortController().signal);
+    };
+    await publish('first');
+    await expect(publish('other')).rejects.toThrow('exists already');
+    await storage.removeStaged('same-name');
+    expect(await storage.text(backupName(manifest), 'app.sqlite')).toBe('first');
+  } finally {
+    await server.close();
+  }
+});
+
 test.each(['s3:bucket', 's3:/bucket/x', 'S3:https://s3.example.com/bucket'])(
   '%s is no directory',
   async (to) => {

@@ -1,11 +1,17 @@
 import { basename, join } from 'node:path';
-import { type FileInfo, newestBackup } from '../../common/base/index.ts';
+import { type FileInfo, newestBackup, QuorateError } from '../../common/base/index.ts';
 import { inParallel } from '../../common/platform/index.ts';
 import { encryptedBytes } from './encrypted-files.ts';
 import { backupName, MANIFEST, type Manifest, manifestText, UPLOAD_PLAN } from './manifest.ts';
 import { NO_TAG, type S3Client, type S3Object } from './s3-client.ts';
 import type { Staging } from './staging.ts';
-import type { BackupFolder, BackupStorage, FileVersion, StorageOptions } from './storage.ts';
+import {
+  type BackupFolder,
+  type BackupStorage,
+  type FileVersion,
+  isPublished,
+  type StorageOptions,
+} from './storage.ts';
 
 /** Small files are sent in parallel, since they mostly wait for the server. Large ones would take too much memory. */
 const PARALLEL = 8;
@@ -108,6 +114,12 @@ export class S3Storage implements BackupStorage {
     signal: AbortSignal,
   ): Promise<void> {
     const name = backupName(manifest);
+    // A host that is reverted with its clock can arrive at the same name again. The bucket may refuse listings.
+    if (await isPublished(this, name, signal).catch(() => false))
+      throw new QuorateError(
+        'ABORTED',
+        `the backup ${name} exists already, as after a revert to a snapshot`,
+      );
     const disk = await this.#staging.open(staged);
     const upload = async ({ name: file, sizeBytes }: FileInfo): Promise<void> => {
       const source = await disk.open(file, 'read');
