@@ -203,8 +203,8 @@ test('nothing is written into the empty directory of an unmounted disk', async (
   expect(await outcome()).toContain(`the backup disk is no longer mounted at ${directory}`);
   expect(readdirSync(directory)).toEqual([]);
   point = directory;
-  const newest = await outcome();
-  expect(newest).not.toContain('mount');
+  const newest = await outcome(hasBackupIn(directory));
+  expect(readdirSync(directory)).toContain(newest);
   // The old backups were brought to another disk on purpose.
   point = root;
   expect(await outcome()).not.toContain('mount');
