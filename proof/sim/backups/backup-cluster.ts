@@ -307,7 +307,9 @@ export class BackupCluster {
       const folders = [...this.folders];
       const whole = folders.filter(([, files]) => files.includes(MANIFEST));
       // Abandoned lines keep their backups until scheduled ones have replaced them.
-      const shares = isStrict ? 1 : Math.min(2, this.lines.size);
+      // After a decision, the past of the kept line has a share of its own, beside the other lines.
+      const isDecided = [...this.bucket.objects.keys()].some((key) => key.startsWith('kept-'));
+      const shares = isStrict ? 1 : Math.min(isDecided ? 3 : 2, this.lines.size);
       const allowed = shares * Number(this.#plan.schedule.keep);
       const counted = whole.filter(
         ([name]) => !this.#isKeptAsDamaged(name) && !this.#hasEndOfAbandonedLine(name),
