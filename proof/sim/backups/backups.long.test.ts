@@ -193,10 +193,13 @@ test.each([
   LIMIT_MS,
 );
 
-test.fails(
-  'an upload that the other cluster removes before they part leaves no files (TIDY)',
-  async () => {
-    await runBackupSeed(options, 9_810_069);
+test.fails.each([
+  ['an upload that the other cluster removes before they part leaves no files (TIDY)', 9_810_069],
+  ['a reverted archiver notices the longer file of a second one (KEPT)', 9_830_179],
+])(
+  'a known fault: %s',
+  async (_, seed) => {
+    await runBackupSeed(options, seed);
   },
   LIMIT_MS,
 );
