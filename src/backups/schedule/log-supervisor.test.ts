@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { WrittenArchive } from '../../../test/support/backups/written-archive.ts';
 import { directoryForTest } from '../../../test/support/temporary-directory.ts';
-import { withResolvers } from '../../common/base/index.ts';
+import { must, withResolvers } from '../../common/base/index.ts';
 import { DirectoryStorage } from '../storage/directory-storage.ts';
 import { keyIdsOf, openBackupFile } from '../storage/encrypted-files.ts';
 import { isLogFile } from '../storage/log-files.ts';
@@ -106,3 +106,37 @@ test('the destination is not called slow between listing a new backup and compar
   await supervisor.check(false, new AbortController().signal);
   expect(await problem.promise).toContain('this member is checking it');
 });
+
+test.each([
+  ['earlier', 12],
+  ['later', 9],
+])(
+  'an archiver does not overlap a file of another history whose name sorts %s (LINE)',
+  async (_, first) => {
+    const archive = new WrittenArchive();
+    const { storage } = archive;
+    const backup = archive.addBackup(first - 1);
+    archive.addLog(backup, 'ours', first, 20);
+    // Unlike a directory, a bucket leaves out the names before `after`.
+    const list = storage.folder.bind(storage);
+    storage.folder = async (name, signal, after = '') => {
+      const { files } = must(await list(name, signal));
+      return { name, files: new Map([...files].filter(([file]) => file > after)) };
+    };
+    const supervisor = new LogSupervisor({
+      storage,
+      platform: hostPlatform(storage.url, storage),
+      readLog: async () => {
+        // The previous archiver went on after the snapshot to which this member is reverted.
+        archive.addLog(backup, 'theirs', first, 30);
+        return { last: 25, time: 25_000, isAll: true, bytes: new Uint8Array(8) };
+      },
+      recordArchived: async () => undefined,
+      judgeLineOf: async () => 'foreign' as const,
+      archivedElsewhereUntil: async () => undefined,
+    });
+    await supervisor.complete(backupName(backup), 25, new AbortController().signal);
+    const files = readdirSync(join(storage.url, backupName(backup))).filter(isLogFile);
+    expect(files.map((file) => file.split('-')[2]).sort()).toEqual(['20', '30']);
+  },
+);

@@ -3,7 +3,7 @@ import { unlessAborted } from '../../common/platform/index.ts';
 import type { ArchivedFile, LogPiece, Upload } from '../../core/node/index.ts';
 import { foldersOfCluster } from '../storage/catalogue.ts';
 import { encryptedBytes, keyWithId } from '../storage/encrypted-files.ts';
-import { logFilesIn, logOf, parseLogFileName } from '../storage/log-files.ts';
+import { type LogFile, logFilesIn, logOf, parseLogFileName } from '../storage/log-files.ts';
 import { backupName, type Manifest } from '../storage/manifest.ts';
 import type { BackupStorage } from '../storage/storage.ts';
 import { ignoreUnreadable } from '../storage/unreadable.ts';
@@ -408,11 +408,12 @@ export class LogSupervisor {
   #resume(archive: Archive): LogArchiver {
     const { readLog, platform } = this.#options;
     const archiver = new LogArchiver(endOf(archive).last, readLog, platform);
-    archiver.start(this.#storageFor(archiver, archive.manifest), archive.name);
+    archiver.start(this.#storageFor(archiver, archive.manifest, archive.last), archive.name);
     return archiver;
   }
 
-  #storageFor(archiver: LogArchiver, { keyId }: Manifest): LogStorage {
+  /** `continued` is the file after which the archiver takes the log over from another one. */
+  #storageFor(archiver: LogArchiver, { keyId }: Manifest, continued?: LogFile): LogStorage {
     const { storage } = this.#options;
     // The log gets the key of its backup, even if that is no longer this member's first key. Otherwise the backup would
     // need two keys, and its manifest would not say so.
@@ -421,7 +422,7 @@ export class LogSupervisor {
       write: async (folder, file, bytes, signal) => {
         const record = recordOf(file, bytes);
         await this.#options.recordArchived({ file: record, stage: 'begun' });
-        await this.#checkNotOvertaken(archiver, file, must(signal));
+        await this.#checkNotOvertaken(archiver, file, continued, must(signal));
         await storage.write(folder, file, bytes, signal, key);
         void this.#options.recordArchived({ file: record, stage: 'confirmed' });
       },
@@ -436,11 +437,15 @@ export class LogSupervisor {
   async #checkNotOvertaken(
     archiver: LogArchiver,
     file: string,
+    continued: LogFile | undefined,
     signal: AbortSignal,
   ): Promise<void> {
     const { storage, judgeLineOf } = this.#options;
     const { first, folder } = must(parseLogFileName(archiver.folder, file));
-    const isInDoubt = await storage.folder(folder, signal, `log-${first}-`).then(
+    // The previous archiver may have gone on with its file, which then has the same entries under an earlier name.
+    const starts = continued?.last === first - 1 ? [continued.first, first] : [first];
+    const [after] = starts.map((start) => `log-${start}-`).sort();
+    const isInDoubt = await storage.folder(folder, signal, after).then(
       // The other history may also have removed this backup.
       (listed) => !listed || logFilesIn(listed).some((each) => archiver.isOvertakenBy(each)),
       ignoreUnreadable,
