@@ -193,17 +193,6 @@ test.each([
   LIMIT_MS,
 );
 
-test.fails.each([
-  ['an upload that the other cluster removes before they part leaves no files (TIDY)', 9_810_069],
-  ['a reverted archiver notices the longer file of a second one (KEPT)', 9_830_179],
-])(
-  'a known fault: %s',
-  async (_, seed) => {
-    await runBackupSeed(options, seed);
-  },
-  LIMIT_MS,
-);
-
 test('a seed with backups gives the same run each time', async () => {
   expect(await runBackupSeed(options, 2)).toEqual(await runBackupSeed(options, 2));
 });

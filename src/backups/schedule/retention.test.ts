@@ -46,6 +46,11 @@ class Destination {
     return (await this.folders()).find((each) => each.name === name);
   }
 
+  async removeUnfinished(claimIndex: number): Promise<void> {
+    const claim = { cluster: 'one', index: claimIndex };
+    await removeUnfinished(this, await this.folders(), claim, new AbortController().signal);
+  }
+
   async text(folder: string, file: string): Promise<string> {
     return must(this.content.get(folder)?.get(file));
   }
@@ -109,13 +114,25 @@ test('KEPT: an interrupted upload keeps its log while that continues the newest 
   const files = destination.filesOf(upload);
   const log = logFileName({ first: 11, last: 12, time: 12_000 });
   files.set(UPLOAD_PLAN, manifestText(upload)).set(log, '').delete(MANIFEST);
-  const tidy = async () =>
-    removeUnfinished(destination, await destination.folders(), 'one', new AbortController().signal);
-  await tidy();
+  await destination.removeUnfinished(20);
   expect([...files.keys()]).toEqual([UPLOAD_PLAN, log]);
   destination.filesOf(newest).set(logFileName({ first: 11, last: 13, time: 13_000 }), '');
-  await tidy();
+  await destination.removeUnfinished(20);
   expect(destination.indexes).toEqual([1]);
+});
+
+test('TIDY: files without a list go if they are beyond the claim, since only another cluster can have sent them', async () => {
+  const destination = new Destination();
+  destination.add(1);
+  const [damaged, stray] = [destination.add(10), destination.add(9_000, {}, 'tenant')];
+  destination.filesOf(damaged).delete(MANIFEST);
+  destination.filesOf(stray).set('notes.txt', '').delete(MANIFEST);
+  // This leader reports no index.
+  await destination.removeUnfinished(0);
+  expect([...destination.filesOf(stray).keys()]).toEqual(['tenant.sqlite', 'notes.txt']);
+  await destination.removeUnfinished(20);
+  expect([...destination.filesOf(stray).keys()]).toEqual(['notes.txt']);
+  expect([...destination.filesOf(damaged).keys()]).toEqual(['app.sqlite']);
 });
 
 test.each([0, 1, 2])(
