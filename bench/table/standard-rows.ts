@@ -8,7 +8,7 @@ import { concurrently } from './postgres-rows.ts';
 import type { Row } from './row.ts';
 import type { Stage } from './stage.ts';
 import {
-  loaded,
+  instancesWithClients,
   NATIVE,
   type StandardAccess,
   type StandardSystem,
@@ -40,7 +40,7 @@ async function warmContestant(
   const name = load.concurrent ? concurrently(system.name) : system.name;
   const clients = kind === 'native' ? 1 : load.clients;
   const run: Contestant['run'] = async (seconds) =>
-    await loadOnAll(await loaded(system, load), { ...load, clients, seconds });
+    await loadOnAll(await instancesWithClients(system, load), { ...load, clients, seconds });
   const way = kind === 'quorate' ? `remote: ${load.remote}, on replicas: ${load.onReplicas}` : '';
   const seconds = stage.warmUpSeconds * warmUpShare(system, load);
   await stage.once(`warm-up of ${name} for ${load.work}, ${way}`, () => run(seconds));

@@ -29,7 +29,7 @@ export interface StandardAccess extends Access {
 }
 
 /** Returns the instances that have the clients. */
-export function loaded(
+export function instancesWithClients(
   { instances, replicas = instances }: StandardSystem,
   { onReplicas }: StandardAccess,
 ): Promise<readonly WorkerProcess[]> {
@@ -138,7 +138,9 @@ export async function verify(
   const check = async (system: StandardSystem): Promise<void> => {
     const { name } = system;
     // The members have acknowledged the writes of earlier rows.
-    const all = [...new Set([...(await system.instances()), ...(await loaded(system, access))])];
+    const all = [
+      ...new Set([...(await system.instances()), ...(await instancesWithClients(system, access))]),
+    ];
     let writes = 0;
     for (const instance of all) {
       const { acknowledged, answers } = await instance.evidence(work, access);

@@ -11,7 +11,7 @@ import { rebuildCluster } from '../../../src/core/offline/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { expectQuorateError } from '../workloads/index.ts';
 import type { World } from '../world/world.ts';
-import { SimulatedBucket } from './bucket.ts';
+import { hasDecision, SimulatedBucket } from './bucket.ts';
 import { BackupMember, type BackupSetting } from './member.ts';
 import { type AcknowledgedWrite, BackupPromises } from './promises.ts';
 
@@ -308,8 +308,9 @@ export class BackupCluster {
       const whole = folders.filter(([, files]) => files.includes(MANIFEST));
       // Abandoned lines keep their backups until scheduled ones have replaced them.
       // After a decision, the past of the kept line has a share of its own, beside the other lines.
-      const isDecided = [...this.bucket.objects.keys()].some((key) => key.startsWith('kept-'));
-      const shares = isStrict ? 1 : Math.min(isDecided ? 3 : 2, this.lines.size);
+      const shares = isStrict
+        ? 1
+        : Math.min(hasDecision(this.bucket.objects) ? 3 : 2, this.lines.size);
       const allowed = shares * Number(this.#plan.schedule.keep);
       const counted = whole.filter(
         ([name]) => !this.#isKeptAsDamaged(name) && !this.#hasEndOfAbandonedLine(name),

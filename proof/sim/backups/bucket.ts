@@ -238,3 +238,8 @@ function document(root: string, content: string): S3Response {
 function failure(status: number, code: string): S3Response {
   return { ...document('Error', `<Code>${code}</Code>`), status };
 }
+
+/** Whether an operator has recorded in these objects which line to keep. */
+export function hasDecision(objects: ReadonlyMap<string, Uint8Array>): boolean {
+  return [...objects.keys()].some((key) => key.startsWith('kept-'));
+}

@@ -3,6 +3,7 @@ import { messageOf, must, parseBackupName } from '../../../src/common/base/index
 import { Violation } from '../invariants/violation.ts';
 import type { World } from '../world/world.ts';
 import type { BackupCluster } from './backup-cluster.ts';
+import { hasDecision } from './bucket.ts';
 
 // LINE: a cluster and a copy of its disks run side by side, with the same destination.
 
@@ -162,7 +163,7 @@ export class Drill {
 
   /** Until the operator decides, a cluster deletes only backups that it has made itself. */
   #checkDeletions({ cluster }: Side): void {
-    if ([...this.#objects.keys()].some((key) => key.startsWith('kept-'))) return;
+    if (hasDecision(this.#objects)) return;
     const now = this.#original.world.scheduler.now();
     for (const folder of this.#publishedAt.keys()) {
       const key = `${folder}/${MANIFEST}`;
