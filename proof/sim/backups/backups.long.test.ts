@@ -193,6 +193,14 @@ test.each([
   LIMIT_MS,
 );
 
+test(
+  'a known limit: members that could never compare the archive begin a line without a revert (LINE)',
+  async () => {
+    await expect(runBackupSeed(options, 9_840_235)).rejects.toThrow('without a revert');
+  },
+  LIMIT_MS,
+);
+
 test('a seed with backups gives the same run each time', async () => {
   expect(await runBackupSeed(options, 2)).toEqual(await runBackupSeed(options, 2));
 });
