@@ -59,6 +59,11 @@ export interface Pending extends WindowRequest {
   end(result: FinalResponse | Error): void;
 }
 
+/** Whether a request is a write, or part of a transaction. */
+export function mayWrite({ senderKind }: Pick<Pending, 'senderKind'>): boolean {
+  return senderKind !== 'reader';
+}
+
 const NOTHING = (): void => undefined;
 
 /** Queued requests of one priority class, by `queueOf`. No queue is empty. */
@@ -129,6 +134,13 @@ export class RequestWindow {
   readonly #othersOf = new Map<string, number>();
   /** For each database, the number of writes on an earlier connection, which none on this one may overtake. */
   readonly #earlierWrites = new Map<string, number>();
+  /** For each database, the number of unanswered writes whose callers have given up. */
+  readonly #abandonedWrites = new Map<string, number>();
+  /** The windows of the earlier connections that were still open when this one took their place. */
+  #formers: readonly RequestWindow[] = [];
+  /** Tell the later connections that one of the abandoned writes has ended. */
+  readonly #onAbandonedEnd: (() => void)[] = [];
+  #isClosed = false;
 
   /** Call this before the first request. `hasReserves` is the server's feature `RESERVES_PER_DATABASE`. */
   open(size: number, hasReserves: boolean): void {
@@ -149,11 +161,11 @@ export class RequestWindow {
     return this.#unanswered.values();
   }
 
-  /** Holds writes back until those of `former` to the same database have ended. Calls `onEnd` after each of those. */
+  /** Holds requests back that could overtake a write of `former`, or of one before it. Calls `onEnd` after each such write. */
   follow(former: RequestWindow, onEnd: () => void): void {
-    const sent = former.all().filter(({ senderKind }) => mayWait(senderKind));
-    const queued = KINDS.filter(mayWait).flatMap((kind) => [...former.#waiting[kind].values()]);
-    for (const { database, answer } of [...sent, ...queued.flat()]) {
+    this.#formers = [...former.#formers, former].filter((each) => !each.#isClosed);
+    for (const each of this.#formers) each.#onAbandonedEnd.push(onEnd);
+    for (const { database, answer } of this.#formers.flatMap((each) => each.#writes())) {
       if (answer === undefined) continue;
       addToCount(this.#earlierWrites, database, 1);
       void answer.catch(NOTHING).then(() => {
@@ -163,9 +175,21 @@ export class RequestWindow {
     }
   }
 
-  /** Whether a request must wait for the writes of an earlier connection. */
+  /** Returns the sent and queued requests that may wait for the write lock. */
+  #writes(): readonly WindowRequest[] {
+    const sent = this.all().filter(({ senderKind }) => mayWait(senderKind));
+    const queued = KINDS.filter(mayWait).flatMap((kind) => [...this.#waiting[kind].values()]);
+    return [...sent, ...queued.flat()];
+  }
+
+  /**
+   * Whether a request must wait for the writes of an earlier connection. A read waits only for an abandoned one, since
+   * it may be the check whether that has taken effect.
+   */
   isHeld(kind: SenderKind, database: string): boolean {
-    return mayWait(kind) && this.#earlierWrites.has(database);
+    if (kind === 'free' || this.#formers.length === 0) return false;
+    if (mayWait(kind) && this.#earlierWrites.has(database)) return true;
+    return this.#formers.some((each) => each.#abandonedWrites.has(database));
   }
 
   /** Whether a new request may be sent now, without overtaking a queued one. */
@@ -232,7 +256,18 @@ export class RequestWindow {
   /** Discards the answers to a request. It still counts as in flight until its final answer, which calls `end`. */
   ignore(request: number, end: () => void = NOTHING): void {
     const { senderKind = 'reader', tenant = '', database = '' } = this.answered(request) ?? {};
-    this.sent(request, { until: 0, senderKind, tenant, database, rows: NOTHING, end });
+    const onEnd = mayWrite({ senderKind }) ? this.#noteAbandoned(database, end) : end;
+    this.sent(request, { until: 0, senderKind, tenant, database, rows: NOTHING, end: onEnd });
+  }
+
+  /** Counts an abandoned write, until the returned function is called in place of `end`. */
+  #noteAbandoned(database: string, end: () => void): () => void {
+    addToCount(this.#abandonedWrites, database, 1);
+    return () => {
+      end();
+      addToCount(this.#abandonedWrites, database, -1);
+      for (const tell of this.#onAbandonedEnd) tell();
+    };
   }
 
   /** Stops counting an answered request as in flight. Returns the object that waits for its answer. */
@@ -286,6 +321,7 @@ export class RequestWindow {
 
   /** Fails all requests, since the connection has ended. Queued requests are told to send, which makes them fail. */
   close(reason: Error): void {
+    this.#isClosed = true;
     const unanswered = this.all();
     this.#unanswered.clear();
     const waiting = KINDS.flatMap((kind) => this.#takeAll(kind));

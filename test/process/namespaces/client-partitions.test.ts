@@ -1,5 +1,6 @@
 import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import { Application } from '../../support/namespaces/application.ts';
 import { describeWithHosts } from '../../support/namespaces/availability.ts';
@@ -72,6 +73,20 @@ describeWithHosts('a client', () => {
     await underLoad(application, async () => {
       await expect.poll(() => application.firstHopAmong(cluster.hosts), SOON).toBe('n1');
     });
+  });
+
+  test('that gives up on a write does not find it after it has checked the data', async () => {
+    await using application = await open();
+    await application.execute('create table payment (id)');
+    await expect.poll(() => application.firstHopAmong(cluster.hosts), SOON).toBe('n1');
+    leader.dropPacketsFrom(client);
+    const paying = application.execute('insert into payment values (1)', [], { timeoutMs: 2_000 });
+    await expect(paying).rejects.toMatchObject({ outcome: 'unknown' });
+    expect(await application.query('select id from payment')).toEqual([]);
+    network.heal();
+    // TCP would repeat the request 3 s or 6 s after it was first sent.
+    await sleep(5_000);
+    expect(await application.query('select id from payment')).toEqual([]);
   });
 
   test('that misses a member is told that the cluster is healthy', async () => {

@@ -11,7 +11,7 @@ const [socket, optionsAsJson] = process.argv.slice(2);
 const database = await open(JSON.parse(optionsAsJson));
 
 const ROUTES = {
-  '/query': ({ sql, args }) => database.query(sql, args),
+  '/query': ({ sql, args, options }) => database.query(sql, args, options),
   '/transaction': ({ sql, args }) => database.transaction((tx) => tx.query(sql, args)),
   '/local': ({ sql }) => database.local.all(sql),
 };

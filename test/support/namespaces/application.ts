@@ -42,8 +42,8 @@ export class Application {
     return this.#ask('/query', sql, args);
   }
 
-  execute(sql: string, args: readonly unknown[] = []): Promise<unknown> {
-    return this.query(sql, args);
+  execute(sql: string, args: readonly unknown[] = [], options?: object): Promise<unknown> {
+    return this.#ask('/query', sql, args, options);
   }
 
   /** Runs a statement in an interactive transaction. */
@@ -79,9 +79,9 @@ export class Application {
     return this;
   }
 
-  async #ask(path: string, sql: string, args: readonly unknown[]): Promise<Rows> {
+  async #ask(path: string, sql: string, args: readonly unknown[], options?: object): Promise<Rows> {
     const sent = request({ socketPath: this.#socket, path, method: 'POST', agent: false });
-    sent.end(JSON.stringify({ sql, args }));
+    sent.end(JSON.stringify({ sql, args, options }));
     const [response] = await once(sent, 'response');
     const { rows, error } = (await json(response)) as { rows: Rows; error?: { message: string } };
     if (error !== undefined) throw Object.assign(new Error(error.message), error);

@@ -258,6 +258,18 @@ describe('writes that nobody awaits keep their order', () => {
     expect(rows.map(({ v }) => v)).toEqual(burst.map((_, i) => -1 - i));
   });
 
+  test('if the caller has given up on one, and checks whether it has taken effect', async () => {
+    const { cluster, db } = await connected();
+    cluster.scheduler.after(3_000, cluster.block('app', 1n));
+    // This write keeps the old connection open. Unlike the cancelled one, it is sure to take effect.
+    const awaited = db.execute(INSERT, [1]);
+    const abandoned = db.execute(INSERT, [2], { timeoutMs: 2_000 });
+    await expect(cluster.until(abandoned)).rejects.toMatchObject({ outcome: 'unknown' });
+    expect(cluster.dialled).not.toEqual([]);
+    expect(await countOf(cluster, db, 1)).toBe(1);
+    await cluster.until(awaited);
+  });
+
   test('if a direct connection replaces a slow relay', async () => {
     const cluster = await RelayingCluster.started();
     const { db, mend } = await cutOffClient(cluster);

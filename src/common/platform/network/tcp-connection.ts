@@ -192,16 +192,9 @@ export class TcpConnection implements Connection {
     });
   }
 
-  /**
-   * Node reports only the completion of a write, so this reads the unsent bytes from the socket's handle, which is
-   * undocumented. For a TLS socket it uses the handle of the underlying TCP socket.
-   */
+  /** Node reports only the completion of a write, so this reads the unsent bytes from the socket's handle. */
   get leftToSend(): number {
-    const handle: unknown = Reflect.get(this.#socket, '_handle');
-    if (typeof handle !== 'object' || handle === null) return this.bufferedBytes;
-    const below: unknown = Reflect.get(handle, '_parent');
-    const tcp = typeof below === 'object' && below !== null ? below : handle;
-    const left: unknown = Reflect.get(tcp, 'writeQueueSize');
+    const left: unknown = Reflect.get(tcpHandleOf(this.#socket), 'writeQueueSize');
     return this.bufferedBytes + (typeof left === 'number' ? left : 0);
   }
 
@@ -311,10 +304,26 @@ export class TcpConnection implements Connection {
     this.#socket.destroy();
   }
 
+  /** Does what `socket.resetAndDestroy` does, which refuses TLS sockets. A reset fails after `end`. */
+  discardUnsent(): void {
+    if (!isNode || this.#ended) return;
+    const tcp = tcpHandleOf(this.#socket);
+    const reset: unknown = Reflect.get(tcp, 'reset');
+    if (typeof reset === 'function') Reflect.set(tcp, 'close', reset);
+  }
+
   #written(bytes: number): void {
     this.bufferedBytes -= bytes;
     if (this.bufferedBytes === 0 && !this.#closed) this.#events?.drain?.();
   }
+}
+
+/** Returns the undocumented handle of a socket, or of the TCP socket under a TLS one; an empty object if it has none. */
+function tcpHandleOf(socket: Socket): object {
+  const handle: unknown = Reflect.get(socket, '_handle');
+  if (typeof handle !== 'object' || handle === null) return {};
+  const below: unknown = Reflect.get(handle, '_parent');
+  return typeof below === 'object' && below !== null ? below : handle;
 }
 
 /** Returns the remote address. After one such call, the socket remembers the address even when it is closed. */

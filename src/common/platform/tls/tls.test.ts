@@ -5,7 +5,14 @@ import process from 'node:process';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { afterEach, describe, expect, test } from 'vitest';
 import { longTest } from '../../../../test/support/long-test.ts';
-import { type Connection, hangUp, type Network, parseAddress, utf8 } from '../../base/index.ts';
+import {
+  type Connection,
+  hangUp,
+  type Network,
+  parseAddress,
+  utf8,
+  withResolvers,
+} from '../../base/index.ts';
 import { TcpNetwork } from '../network/tcp.ts';
 import { CertificateRefusals } from './certificate-refusals.ts';
 import { Credentials } from './credentials.ts';
@@ -50,6 +57,31 @@ async function serve(
   cleanups.push(() => listener.close());
   return { address: listener.address, refusals, close: () => listener.close() };
 }
+
+test.each([
+  ['with', shared],
+  ['without', undefined],
+])(
+  'a connection %s TLS that discards what is unsent is reset, and reports its end',
+  async (_, tls) => {
+    const network = openNetwork(tls);
+    const [greeted, here, there] = [0, 1, 2].map(() => withResolvers<unknown>());
+    const listener = await network.listen('127.0.0.1:0', (accepted) => {
+      accepted.start({ data: greeted.resolve, close: there.resolve });
+    });
+    cleanups.push(() => listener.close());
+    const connection = await network.dial(listener.address, DIAL_MS);
+    connection.start({ data: () => undefined, close: here.resolve });
+    connection.write(utf8('hello'));
+    await greeted.promise;
+    // Unread session tickets would cause a reset by themselves.
+    await new Promise((resolve) => setTimeout(resolve, 50));
+    connection.discardUnsent?.();
+    connection.destroy();
+    expect(await there.promise).toMatchObject({ code: 'ECONNRESET' });
+    expect(await here.promise).toBeUndefined();
+  },
+);
 
 /** Returns the first message of a server, or the error. */
 async function hear(network: Network, address: string): Promise<string> {
