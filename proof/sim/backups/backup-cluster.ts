@@ -308,10 +308,8 @@ export class BackupCluster {
       const whole = folders.filter(([, files]) => files.includes(MANIFEST));
       // Abandoned lines keep their backups until scheduled ones have replaced them.
       // After a decision, the past of the kept line has a share of its own, beside the other lines.
-      const shares = isStrict
-        ? 1
-        : Math.min(hasDecision(this.bucket.objects) ? 3 : 2, this.lines.size);
-      const allowed = shares * Number(this.#plan.schedule.keep);
+      const shares = hasDecision(this.bucket.objects) ? 3 : Math.min(2, this.lines.size);
+      const allowed = (isStrict ? 1 : shares) * Number(this.#plan.schedule.keep);
       const counted = whole.filter(
         ([name]) => !this.#isKeptAsDamaged(name) && !this.#hasEndOfAbandonedLine(name),
       );
