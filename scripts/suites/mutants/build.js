@@ -8,6 +8,7 @@ import { mutated } from './catalogue.js';
 const COPIED = [
   'src',
   'proof',
+  'bench',
   'test',
   'testdata',
   'docs',
