@@ -185,6 +185,7 @@ test.each([
   ['a truncated database does not pass for an encrypted one (INTACT)', 9_701_443],
   ['a lone node keeps its line after a kill during an upload (LINE)', 9_702_009],
   ['a download that gets no answer is repeated soon (LAG)', 9_702_348],
+  ['the upload of a recovered copy is removed only when it has ended (TIDY)', 9_830_319],
 ])(
   'a recorded seed: %s',
   async (_, seed) => {

@@ -344,6 +344,12 @@ export const backups = [
     directed: ['backups/schedule/retention.test.ts', 'stays for its usual time'],
   },
   {
+    name: 'backups-remove-the-running-upload-of-a-copy',
+    rule: 'LINE',
+    patches: [[RETENTION, 'if (claimIndex === 0)', 'if (claimIndex >= 0)']],
+    directed: [SIMULATED, 'the upload of a recovered copy'],
+  },
+  {
     name: 'backups-blame-a-clock-for-a-partition',
     rule: 'WHEN',
     patches: [

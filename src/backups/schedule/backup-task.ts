@@ -486,9 +486,7 @@ export class BackupTask {
         (isExtra || newest.period === period) &&
         (await canAdopt(this.#options, line, newest, last?.name ?? NONE_RECORDED, signal));
       // If this fails, the removal of old backups tries again, and reports it.
-      await this.#retention
-        .makeSpace(folders, { ...taken, cluster }, signal)
-        .catch(() => undefined);
+      await this.#retention.makeSpace(folders, cluster, taken.index, signal).catch(() => undefined);
       const confirm = async (): Promise<void> => {
         await this.#history.confirmLine(cluster, last?.name, signal);
         await this.#confirm(period, signal);

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { must } from '../../common/base/index.ts';
 import { logFileName } from '../storage/log-files.ts';
 import {
@@ -46,10 +46,7 @@ class Destination {
     return (await this.folders()).find((each) => each.name === name);
   }
 
-  async removeUnfinished(claimIndex: number): Promise<void> {
-    const claim = { cluster: 'one', index: claimIndex };
-    await removeUnfinished(this, await this.folders(), claim, new AbortController().signal);
-  }
+  async removeStaged(): Promise<void> {}
 
   async text(folder: string, file: string): Promise<string> {
     return must(this.content.get(folder)?.get(file));
@@ -114,25 +111,47 @@ test('KEPT: an interrupted upload keeps its log while that continues the newest 
   const files = destination.filesOf(upload);
   const log = logFileName({ first: 11, last: 12, time: 12_000 });
   files.set(UPLOAD_PLAN, manifestText(upload)).set(log, '').delete(MANIFEST);
-  await destination.removeUnfinished(20);
+  const tidy = async () =>
+    removeUnfinished(destination, await destination.folders(), 'one', new AbortController().signal);
+  await tidy();
   expect([...files.keys()]).toEqual([UPLOAD_PLAN, log]);
   destination.filesOf(newest).set(logFileName({ first: 11, last: 13, time: 13_000 }), '');
-  await destination.removeUnfinished(20);
+  await tidy();
   expect(destination.indexes).toEqual([1]);
 });
 
-test('TIDY: files without a list go if they are beyond the claim, since only another cluster can have sent them', async () => {
-  const destination = new Destination();
-  destination.add(1);
-  const [damaged, stray] = [destination.add(10), destination.add(9_000, {}, 'tenant')];
-  destination.filesOf(damaged).delete(MANIFEST);
-  destination.filesOf(stray).set('notes.txt', '').delete(MANIFEST);
-  // This leader reports no index.
-  await destination.removeUnfinished(0);
-  expect([...destination.filesOf(stray).keys()]).toEqual(['tenant.sqlite', 'notes.txt']);
-  await destination.removeUnfinished(20);
-  expect([...destination.filesOf(stray).keys()]).toEqual(['notes.txt']);
-  expect([...destination.filesOf(damaged).keys()]).toEqual(['app.sqlite']);
+describe('before a backup', () => {
+  async function indexesAfter(storage: Destination, claimIndex: number) {
+    const retention = new Retention({ storage, schedule: {} } as unknown as BackupContext);
+    const { signal } = new AbortController();
+    await retention.makeSpace(await storage.folders(), 'one', claimIndex, signal);
+    return storage.indexes;
+  }
+
+  function withUploads(...indexes: number[]) {
+    const destination = new Destination();
+    destination.add(1);
+    for (const upload of indexes.map((index) => destination.add(index)))
+      destination.filesOf(upload).set(UPLOAD_PLAN, manifestText(upload)).delete(MANIFEST);
+    return destination;
+  }
+
+  test('KEPT: a backup that has lost its manifest stays, also one that a revert has left beyond the claim', async () => {
+    const destination = new Destination();
+    for (const index of [10, 30]) destination.filesOf(destination.add(index)).delete(MANIFEST);
+    expect(await indexesAfter(destination, 20)).toEqual([10, 30]);
+  });
+
+  test('LINE: an upload beyond the claim stays until its cluster has moved to another line', async () => {
+    const destination = withUploads(10, 9_000);
+    expect(await indexesAfter(destination, 20)).toEqual([1, 9_000]);
+    destination.add(9_010, { cluster: 'oneline2', branch: { parents: [{ line: 'one', end: 1 }] } });
+    expect(await indexesAfter(destination, 30)).toEqual([1, 9_010]);
+  });
+
+  test('TIDY: an interrupted upload goes although the leader reports no index', async () => {
+    expect(await indexesAfter(withUploads(10), 0)).toEqual([1]);
+  });
 });
 
 test.each([0, 1, 2])(

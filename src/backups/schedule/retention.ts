@@ -9,7 +9,7 @@ import {
 import { removeDecisions } from '../storage/decisions.ts';
 import { isEncryptedBackup } from '../storage/encrypted-files.ts';
 import { listLines } from '../storage/line-listing.ts';
-import { judgeLines, linesIn, pastOfKeptLine } from '../storage/line-verdict.ts';
+import { judgeLines, type LineListing, linesIn, pastOfKeptLine } from '../storage/line-verdict.ts';
 import { linesBefore } from '../storage/lines.ts';
 import { isLogFile, logOf } from '../storage/log-files.ts';
 import {
@@ -22,7 +22,6 @@ import {
 import { type BackupFolder, type BackupStorage, findManifest } from '../storage/storage.ts';
 import { ignoreUnreadable } from '../storage/unreadable.ts';
 import { NO_PROBLEM, NONE_RECORDED } from './absent.ts';
-import type { ClaimResult } from './claims.ts';
 import { DEFAULT_KEEP } from './default-keep.ts';
 import { ANSWER_MS } from './line-watch.ts';
 import type { BackupContext } from './make-backup.ts';
@@ -38,7 +37,6 @@ const JOURNAL = /-(journal|wal|shm)$/;
 const LISTS = [MANIFEST, UPLOAD_PLAN] as const;
 
 type RetainingStorage = Pick<BackupStorage, 'folders' | 'text' | 'remove'>;
-type Claimed = Pick<ClaimResult, 'cluster' | 'index'>;
 
 /** What the other lines of a cluster mean for the retention of one line (LINE). */
 export interface Scope {
@@ -111,22 +109,23 @@ export class Retention {
     this.#attempt = { name, ...outcome, retryAt: platform.clock.now() + pauseMs };
   }
 
-  /** Calls `removeUnfinished` for the backup that this member has claimed. Throws the errors of the storage. */
+  /** Calls `removeUnfinished` for the backup that this member has claimed at an index. Throws the errors of the storage. */
   async makeSpace(
     folders: readonly BackupFolder[],
-    claim: Claimed,
+    line: string,
+    claimIndex: number,
     signal: AbortSignal,
   ): Promise<void> {
     const { storage, schedule } = this.#context;
-    const line = claim.cluster;
     await storage.removeStaged(line);
     if (schedule.keep === 'all') return;
     const listing = await listLines(this.#context, folders, line, signal);
     const { sharedUpTo = 0 } = judgeLines(listing, line).get(line) ?? {};
+    const endedUpTo = uploadsEndedUpTo(listing, line, claimIndex);
     const own = foldersOfCluster(folders, line).filter(
-      ({ index, files }) => index > sharedUpTo || files.has(MANIFEST),
+      ({ index, files }) => (index > sharedUpTo && index <= endedUpTo) || files.has(MANIFEST),
     );
-    await removeUnfinished(storage, own, claim, signal);
+    await removeUnfinished(storage, own, line, signal);
   }
 
   async #remove(newest: Manifest, keep: number, signal: AbortSignal): Promise<Retained> {
@@ -243,10 +242,10 @@ async function removeAbandoned(
 export async function removeUnfinished(
   storage: RetainingStorage,
   folders: readonly BackupFolder[],
-  claim: Claimed,
+  cluster: string,
   signal: AbortSignal,
 ): Promise<void> {
-  const own = foldersOfCluster(folders, claim.cluster);
+  const own = foldersOfCluster(folders, cluster);
   const finished = own.filter(({ files }) => files.has(MANIFEST));
   if (finished.length === own.length) return;
   const last = finished.at(-1);
@@ -255,18 +254,19 @@ export async function removeUnfinished(
   for (const folder of own.filter((folder) => !finished.includes(folder))) {
     const upload = await describe(storage, folder, signal);
     const { manifest } = upload;
-    if (manifest === undefined && !isStray(folder, claim)) continue;
+    if (manifest === undefined) continue;
     if (!needed.has(folder.name)) await remove(storage, upload, manifest, signal);
     else await storage.remove(folder.name, databaseFiles(folder, manifest), signal);
   }
 }
 
 /**
- * Whether a folder without a manifest has files that another cluster sent while its upload was being removed. A folder from
- * before the claim may be a backup that has lost its manifest, and `removeOld` reaches it.
+ * Returns the index up to which the unfinished uploads in `line` are over. One beyond the claim is from another history, as
+ * of a recovered copy, which may go on sending it until it has a line of its own. A C leader reports the index 0.
  */
-function isStray({ files, index }: NamedFolder, claim: Claimed): boolean {
-  return !files.has(UPLOAD_PLAN) && claim.index > 0 && index > claim.index;
+function uploadsEndedUpTo({ lines }: LineListing, line: string, claimIndex: number): number {
+  if (claimIndex === 0) return Number.POSITIVE_INFINITY;
+  return Math.max(claimIndex, ...lines.filter(({ name }) => name !== line).map(({ end }) => end));
 }
 
 /** Returns the names of the folders among `all` that take the log of `backup` further than those that are `staying`. */
@@ -337,22 +337,22 @@ async function describeOld(
 async function remove(
   storage: RetainingStorage,
   folder: OwnFolder,
-  manifest: Manifest | undefined,
+  manifest: Manifest,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { name, files } = folder;
   const steps = [
     // Otherwise the file of a deleted database would stay for good, since no readable manifest names it.
-    databaseFiles(folder, folder.isUnreadable ? undefined : manifest),
+    folder.isUnreadable
+      ? [...files.keys()].filter((file) => file.endsWith('.sqlite'))
+      : databaseFiles(folder, manifest),
     [...files.keys()].filter(isLogFile),
     LISTS.filter((file) => files.has(file)),
   ];
   for (const step of steps) await storage.remove(name, step, signal);
 }
 
-/** Without a manifest, goes by the files' extension. */
-function databaseFiles({ files }: BackupFolder, manifest: Manifest | undefined): readonly string[] {
-  if (manifest === undefined) return [...files.keys()].filter((file) => file.endsWith('.sqlite'));
-  const copies = new Set(manifest.databases.map(({ file }) => file));
+function databaseFiles({ files }: BackupFolder, { databases }: Manifest): readonly string[] {
+  const copies = new Set(databases.map(({ file }) => file));
   return [...files.keys()].filter((file) => copies.has(file.replace(JOURNAL, '')));
 }
