@@ -10,6 +10,7 @@ const LONG_TESTS = `${FOLDERS}/**/*.long.test.ts`;
 /** These run a few seeds in the short tier, and all in the long one. A search needs only one of the two. */
 const ORACLES = [
   'src/cli/shell/load/search-oracle.test.ts',
+  'src/client/links/routes/write-order.test.ts',
   'src/core/engine/row-log/row-log-random.test.ts',
   'src/core/pages/page-store.test.ts',
   'src/core/schema/migration/judgement/oracle.test.ts',

@@ -135,9 +135,15 @@ export class Exchange implements Pending, Waiter, EndListener {
     try {
       this.#port.begin(this);
     } catch (error) {
-      this.call.listeners.delete(this);
-      this.#answer.reject(error);
+      this.failUnsent(error);
     }
+  }
+
+  /** Fails a request that has left the queue without being sent. */
+  failUnsent(error: unknown): void {
+    this.call.describeWait = this.#describeWaitBefore;
+    this.call.listeners.delete(this);
+    this.#answer.reject(error);
   }
 
   end(result: FinalResponse | Error): void {

@@ -20,7 +20,7 @@ export function mayWait(kind: SenderKind): boolean {
   return kind === 'begun' || kind === 'writer';
 }
 
-/** A source of requests that must be sent in order: a transaction, a dedicated connection, or a single request. */
+/** A source of requests that must be sent in order: a transaction, a dedicated connection, all other writes, or one read. */
 export interface Sender {
   kind: SenderKind;
 }
@@ -332,9 +332,15 @@ export class RequestWindow {
 
   /** Changes the priority class of a sender, such as a transaction, and moves its queued requests to that class. */
   change(sender: Sender, kind: SenderKind): void {
-    const queued = [...(this.#queuedOf.get(sender) ?? [])];
-    for (const waiter of queued) this.leave(waiter);
+    const queued = this.takeQueued(sender);
     sender.kind = kind;
     for (const waiter of queued) this.wait(waiter);
+  }
+
+  /** Removes the queued requests of a sender, and returns them in order. */
+  takeQueued(sender: Sender): readonly Waiter[] {
+    const queued = [...(this.#queuedOf.get(sender) ?? [])];
+    for (const waiter of queued) this.leave(waiter);
+    return queued;
   }
 }

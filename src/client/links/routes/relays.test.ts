@@ -258,6 +258,14 @@ describe('writes that nobody awaits keep their order', () => {
     expect(rows.map(({ v }) => v)).toEqual(burst.map((_, i) => -1 - i));
   });
 
+  test('if they were queued behind a write whose timeout then closes that connection', async () => {
+    const { cluster, db } = await connected();
+    cluster.block('app', 1n);
+    const lost = outcomeOf(db.execute(INSERT, [0], { timeoutMs: 2_000 }));
+    await cluster.run(1_050);
+    await expectOrder(cluster, db, lost);
+  });
+
   test('if the caller has given up on one, and checks whether it has taken effect', async () => {
     const { cluster, db } = await connected();
     cluster.scheduler.after(3_000, cluster.block('app', 1n));

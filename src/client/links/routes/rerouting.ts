@@ -29,7 +29,7 @@ export interface ReroutedPool {
 
 /**
  * Replaces a connection when there is a better route: a relayed one with a direct one, a stalled one with any that works,
- * and one that has led to the wrong node with a relayed one. Requests never move between connections, so each keeps
+ * and one that has led to the wrong node with a relayed one. Sent requests never move between connections, so each keeps
  * the outcome that its own connection tells.
  */
 export class Rerouting {
