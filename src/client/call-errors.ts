@@ -98,7 +98,8 @@ export function atStatement(error: QuorateError, statementIndex: number): Quorat
 /** Gives the outcome 'unknown' to the error, such as a timeout or abort, of a call that may have changed data. */
 export function withUnknownOutcome(ended: QuorateError): QuorateError {
   const changes = { outcome: 'unknown', retryable: false } as const;
-  const text = 'the write may still have taken effect: check the data before you retry it';
+  const text =
+    'the write may still have taken effect: check the data in a write transaction before you retry it';
   return changed(ended, changes, `${ended.message}; ${text}`);
 }
 
@@ -123,7 +124,7 @@ export function notExecuted(ended: QuorateError, write: boolean): QuorateError {
 export function outcomeUnknown(cause: Error): QuorateError {
   return new QuorateError(
     'OUTCOME_UNKNOWN',
-    `the connection was lost before the result arrived (${cause.message}); the write may or may not have been committed: check the data before you retry it`,
+    `the connection was lost before the result arrived (${cause.message}); the write may or may not have been committed: check the data in a write transaction before you retry it`,
     { outcome: 'unknown', cause },
   );
 }

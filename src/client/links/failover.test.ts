@@ -90,7 +90,7 @@ test('a write whose connection is lost is never repeated; its outcome is unknown
   const db = cluster.client.database('d');
   const error = await failure(cluster, db.execute(INSERT));
   expect(error).toMatchObject({ code: 'OUTCOME_UNKNOWN', outcome: 'unknown', retryable: false });
-  expect(error.message).toContain('check the data before you retry it');
+  expect(error.message).toContain('check the data in a write transaction before you retry it');
   expect(cluster.statements).toEqual([INSERT]);
 });
 
@@ -261,7 +261,7 @@ test('a write that waits for a transaction of its own caller says so at its time
   const message = async () =>
     (await failure(cluster, db.execute(INSERT, [], { timeoutMs: 1_000 }))).message;
   expect(await message()).toBe(
-    'no result within 1000 ms; the write may still have taken effect: check the data before you retry it',
+    'no result within 1000 ms; the write may still have taken effect: check the data in a write transaction before you retry it',
   );
   cluster.a.onRequest = answer;
   await cluster.clock.until(reading.rollback());

@@ -28,7 +28,7 @@ export type KnownErrorCode =
   | 'LEADERSHIP_LOST'
   // @see LEADERSHIP_LOST
   | 'LEADERSHIP_TRANSFER'
-  // The connection or the leader was lost before the write was confirmed. Read the data that it would have written
+  // The connection or the leader was lost before the write was confirmed. Check the data in a write transaction
   // before you decide to retry. Other codes, such as `TIMEOUT`, can have the same outcome, so test `outcome` instead.
   | 'OUTCOME_UNKNOWN'
   // The deadline passed. Retry if `retryable` is true. Otherwise, first check whether the write was committed.

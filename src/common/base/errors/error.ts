@@ -46,7 +46,7 @@ export class QuorateError extends Error {
   readonly code: ErrorCode;
   /** True when the same call may succeed later and repeating it cannot apply a write twice. */
   readonly retryable: boolean;
-  /** What happened to a write. After 'unknown', check the data before you retry, or use an idempotency key. */
+  /** What happened to a write. After 'unknown', check the data in a write transaction before you retry, or use an idempotency key. */
   readonly outcome: Outcome | undefined;
   /** Address of the leader, when known. */
   readonly leader: string | undefined;
