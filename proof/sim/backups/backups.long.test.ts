@@ -186,6 +186,7 @@ test.each([
   ['a lone node keeps its line after a kill during an upload (LINE)', 9_702_009],
   ['a download that gets no answer is repeated soon (LAG)', 9_702_348],
   ['the upload of a recovered copy is removed only when it has ended (TIDY)', 9_830_319],
+  ['a request to join a few parts that gets no answer is repeated soon (TIDY)', 9_840_392],
 ])(
   'a recorded seed: %s',
   async (_, seed) => {

@@ -308,6 +308,14 @@ export const backups = [
     directed: [SIMULATED, 'a download that gets no answer'],
   },
   {
+    name: 'backups-wait-minutes-to-join-a-few-parts',
+    rule: 'TIDY',
+    patches: [
+      ['backups/storage/s3-client.ts', 'Math.min(LONG_REQUEST_MS,', 'Math.max(LONG_REQUEST_MS,'],
+    ],
+    directed: [SIMULATED, 'a request to join a few parts'],
+  },
+  {
     name: 'backups-forget-an-unconfirmed-upload',
     rule: 'LINE',
     patches: [['backups/schedule/folder-proof.ts', 'own.archived, own.archiving', 'own.archived']],

@@ -20,7 +20,9 @@ const PARTS_MAX = 1_000;
 /** Time limit for a request and its response. A request with a body also gets the time to send it at 60 KB/s. */
 const REQUEST_MS = 30_000;
 const BYTES_PER_MS = 60;
-/** Time limit for continuing a download, and for the server to join the parts of an upload. */
+/** The server gets the time to join the parts of an upload at 1 MB/s. */
+const JOINED_BYTES_PER_MS = 1_000;
+/** Time limit for continuing a download, and the longest one for joining parts. */
 const LONG_REQUEST_MS = 300_000;
 /** Time limit for aborting an upload on the server. It is short because the node may be shutting down. */
 const ABORT_UPLOAD_MS = 3_000;
@@ -201,7 +203,8 @@ export class S3Client {
         const sent = await this.#request('PUT', key, { query, body, signal, isSuccess: hasTag });
         tags.push(sent.headers.get('etag') ?? '');
       }
-      return await this.#complete(key, uploadId, tags, signal).catch(async (error: unknown) => {
+      const joining = this.#complete(key, uploadId, tags, size, signal);
+      return await joining.catch(async (error: unknown) => {
         // A retry fails if an earlier attempt succeeded but its response was lost, so check whether the object exists.
         const found = await this.list(signal, key).catch(() => []);
         if (!found.some((object) => object.key === key && object.bytes === size)) throw error;
@@ -217,6 +220,7 @@ export class S3Client {
     key: string,
     uploadId: string,
     tags: readonly string[],
+    size: number,
     signal: AbortSignal,
   ): Promise<string> {
     const parts = tags.map(
@@ -227,7 +231,7 @@ export class S3Client {
       body: Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
       headers: { 'content-type': 'application/xml' },
       signal,
-      timeoutMs: LONG_REQUEST_MS,
+      timeoutMs: Math.min(LONG_REQUEST_MS, REQUEST_MS + size / JOINED_BYTES_PER_MS),
       isSuccess: hasDocument('CompleteMultipartUploadResult'),
     });
     return unquoted(field(text, 'ETag'));
