@@ -304,12 +304,15 @@ export class TcpConnection implements Connection {
     this.#socket.destroy();
   }
 
-  /** Does what `socket.resetAndDestroy` does, which refuses TLS sockets. A reset fails after `end`. */
   discardUnsent(): void {
-    if (!isNode || this.#ended) return;
-    const tcp = tcpHandleOf(this.#socket);
+    const socket = this.#socket;
+    // A reset fails after `end`, and on a Unix socket.
+    if (this.#ended || socket.remotePort === undefined) return;
+    const tcp = tcpHandleOf(socket);
     const reset: unknown = Reflect.get(tcp, 'reset');
-    if (typeof reset === 'function') Reflect.set(tcp, 'close', reset);
+    // `resetAndDestroy` refuses a socket whose TCP handle is under another one, as with TLS in Node and Deno.
+    if (tcp === Reflect.get(socket, '_handle')) socket.resetAndDestroy();
+    else if (typeof reset === 'function') Reflect.set(tcp, 'close', reset);
   }
 
   #written(bytes: number): void {
