@@ -4,7 +4,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { READER_IDLE_MS } from '../../dist/app/threads/reader-on-demand.js';
-import { withResolvers } from '../../dist/common/base/index.js';
+import { type Connection, withResolvers } from '../../dist/common/base/index.js';
 import { openNetwork } from '../../dist/common/platform/tls/tls.js';
 import { connect } from '../../dist/index.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
@@ -60,22 +60,35 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     expect({ code, stdout }, stderr).toEqual({ code: 0, stdout: '2,3\n' });
   });
 
-  test.each(RUNTIMES)('a connection that %s gives up is reset', async (_name, run) => {
-    const program = fileURLToPath(new URL('reset-connection.mjs', import.meta.url));
-    const [cert, key] = ['crt', 'key'].map((kind) =>
-      readFileSync(new URL(`../../testdata/tls/shared.${kind}`, import.meta.url), 'utf8'),
-    );
-    for (const tls of [undefined, { cert, key }]) {
-      const end = withResolvers();
-      const listener = await openNetwork(tls).listen('127.0.0.1:0', (accepted) => {
-        accepted.start({ data: () => accepted.write(Uint8Array.of(2)), close: end.resolve });
-      });
-      onTestFinished(() => listener.close());
-      const client = new Program([...run, program, listener.address, JSON.stringify(tls ?? null)]);
-      expect(await client.finish()).toMatchObject({ code: 0, stdout: 'stalled\n' });
-      expect(await end.promise).toMatchObject({ code: 'ECONNRESET' });
-    }
-  });
+  test.each(RUNTIMES)(
+    'a connection that %s gives up is reset, and lets the process exit',
+    async (_name, run) => {
+      const program = fileURLToPath(new URL('reset-connection.mjs', import.meta.url));
+      const [cert, key] = ['crt', 'key'].map((kind) =>
+        readFileSync(new URL(`../../testdata/tls/shared.${kind}`, import.meta.url), 'utf8'),
+      );
+      for (const tls of [undefined, { cert, key }]) {
+        const [greeted, end] = [withResolvers<Connection>(), withResolvers()];
+        const listener = await openNetwork(tls).listen('127.0.0.1:0', (accepted) => {
+          accepted.start({ data: () => greeted.resolve(accepted), close: end.resolve });
+        });
+        onTestFinished(() => listener.close());
+        const client = new Program([
+          ...run,
+          program,
+          listener.address,
+          JSON.stringify(tls ?? null),
+        ]);
+        const accepted = await greeted.promise;
+        accepted.pause();
+        accepted.write(Uint8Array.of(2));
+        expect(await client.finish()).toMatchObject({ code: 0, stdout: 'stalled\n' });
+        // After an orderly close, this write would still be accepted.
+        accepted.write(Uint8Array.of(3));
+        expect(await end.promise).toMatchObject({ code: 'ECONNRESET' });
+      }
+    },
+  );
 
   test.runIf(IS_FULL_RUN).concurrent.each(RUNTIMES)(
     'a node in %s still answers after its reader has been idle',

@@ -309,10 +309,15 @@ export class TcpConnection implements Connection {
     // A reset fails after `end`, and on a Unix socket.
     if (this.#ended || socket.remotePort === undefined) return;
     const tcp = tcpHandleOf(socket);
-    const reset: unknown = Reflect.get(tcp, 'reset');
+    if (tcp === Reflect.get(socket, '_handle')) return void socket.resetAndDestroy();
     // `resetAndDestroy` refuses a socket whose TCP handle is under another one, as with TLS in Node and Deno.
-    if (tcp === Reflect.get(socket, '_handle')) socket.resetAndDestroy();
-    else if (typeof reset === 'function') Reflect.set(tcp, 'close', reset);
+    const [reset, close]: unknown[] = ['reset', 'close'].map((name) => Reflect.get(tcp, name));
+    if (typeof reset !== 'function' || typeof close !== 'function') return;
+    // Node's reset also closes. Deno's does not, so a pending write would keep the process alive.
+    Reflect.set(tcp, 'close', (onClosed: unknown) => {
+      reset.call(tcp, onClosed);
+      close.call(tcp, onClosed);
+    });
   }
 
   #written(bytes: number): void {
