@@ -180,13 +180,13 @@ test.each([
 test.each([
   ['the log goes on in an earlier folder, with dates from a slow clock (SAVED)', 9_700_960],
   ['all dates are from a slow clock, and the restore says so (WHEN)', 5_100_008],
-  ['commit times begin under a slow clock, and the restore says so (WHEN)', 9_701_051],
-  ['such a clock is corrected later, and the restore says so (WHEN)', 9_701_772],
+  [
+    'commit times begin under a slow clock that is corrected later, and the restore says so (WHEN)',
+    9_701_772,
+  ],
   ['a truncated database does not pass for an encrypted one (INTACT)', 9_701_443],
   ['a lone node keeps its line after a kill during an upload (LINE)', 9_702_009],
-  ['a download that gets no answer is repeated soon (LAG)', 9_702_348],
   ['the upload of a recovered copy is removed only when it has ended (TIDY)', 9_830_319],
-  ['a request to join a few parts that gets no answer is repeated soon (TIDY)', 9_840_392],
 ])(
   'a recorded seed: %s',
   async (_, seed) => {

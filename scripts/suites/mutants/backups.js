@@ -7,6 +7,7 @@ const SIMULATED = 'proof/sim/backups/backups.long.test.ts';
 const FULL = [SIMULATED, 'a full bucket is reported'];
 const RECOVERY = [SIMULATED, 'half a minute of a recovery'];
 const BUSY = [SIMULATED, 'made during writes'];
+const LOST_REQUEST = ['backups/storage/s3-client.long.test.ts', 'a lost request'];
 const UPLOAD = [SIMULATED, 'that the server has not finished'];
 
 /** @type {import('./catalogue.js').Mutant[]} */
@@ -279,13 +280,13 @@ export const backups = [
       ['backups/restore/log-point.ts', 'at > latestDate(backup)', 'at < 0'],
       ['backups/restore/log-point.ts', 'at - stop.time > LONG', '0 > LONG'],
     ],
-    directed: [SIMULATED, 'commit times begin under a slow clock'],
+    directed: ['backups/restore/commit-time-cut.test.ts', 'after the end of the archive'],
   },
   {
     name: 'backups-pause-before-the-time-without-a-note',
     rule: 'WHEN',
     patches: [['backups/restore/log-point.ts', 'at - stop.time > LONG', '0 > LONG']],
-    directed: [SIMULATED, 'such a clock is corrected later'],
+    directed: [SIMULATED, 'a slow clock that is corrected later'],
   },
   {
     name: 'backups-drop-the-note-of-a-pause-for-another',
@@ -305,15 +306,15 @@ export const backups = [
         'isStream: true, timeoutMs: LONG_REQUEST_MS,',
       ],
     ],
-    directed: [SIMULATED, 'a download that gets no answer'],
+    directed: LOST_REQUEST,
   },
   {
     name: 'backups-wait-minutes-to-join-a-few-parts',
-    rule: 'TIDY',
+    rule: 'LAG',
     patches: [
       ['backups/storage/s3-client.ts', 'Math.min(LONG_REQUEST_MS,', 'Math.max(LONG_REQUEST_MS,'],
     ],
-    directed: [SIMULATED, 'a request to join a few parts'],
+    directed: LOST_REQUEST,
   },
   {
     name: 'backups-forget-an-unconfirmed-upload',

@@ -106,6 +106,12 @@ test.each(PER_FILE)('a time that a clock has shown twice means the first (%i)', 
   expect(await stopAt({ index: 5 })).toEqual([5]);
 });
 
+test('a restore to a time after the end of the archive says so, since all dates may be from a slow clock (WHEN)', async () => {
+  const stopAt = archive(inTime(100, 110, 120), 1);
+  expect(await stopAt(115)).toEqual([2]);
+  expect(await stopAt(1_015)).toEqual([3, ENDS_EARLIER]);
+});
+
 test('a restore after a pause and before a set-back clock has both notes (WHEN)', async () => {
   const stopAt = archive([...inTime(100, 900), ...stuckAt(900, 50), ...inTime(950)], 1);
   expect(await stopAt(500)).toEqual([

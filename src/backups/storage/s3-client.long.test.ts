@@ -11,6 +11,7 @@ import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { openDisk, timeLimit } from '../../common/platform/index.ts';
 import { connectToBucket } from './open-bucket.ts';
 import { partBytesFor, type S3Client } from './s3-client.ts';
+import { S3Http } from './s3-http.ts';
 import { s3Settings } from './s3-options.ts';
 
 let server: S3Server;
@@ -89,6 +90,16 @@ test('a large file is sent in parts, and downloaded completely over breaking con
   server.fault = () => (broken++ < 2 ? { kind: 'hang-up' } : undefined);
   await client.download('large', join(root, 'again'));
   expect(Buffer.compare(readFileSync(join(root, 'again')), bytes)).toBe(0);
+});
+
+test('a lost request to join a few parts, or to begin a download, is given up within a minute (LAG)', async () => {
+  const send = vi.spyOn(S3Http.prototype, 'send');
+  const lastLimitMs = () => send.mock.lastCall?.[0].timeoutMs;
+  writeFileSync(join(root, 'parts'), new Uint8Array(17 * 2 ** 20));
+  await upload('parts', signal);
+  expect(lastLimitMs()).toBeLessThan(60_000);
+  await client.download('parts', join(root, 'joined'));
+  expect(lastLimitMs()).toBeLessThan(60_000);
 });
 
 test('a request is retried after a temporary failure', async () => {
