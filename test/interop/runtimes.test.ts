@@ -1,4 +1,4 @@
-import { readFileSync, rmSync } from 'node:fs';
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -13,6 +13,7 @@ import { votersAmong } from '../support/processes/members.ts';
 import { installPackages } from '../support/processes/packages.ts';
 import { eventually, freePort } from '../support/processes/processes.ts';
 import { PROGRAM, Program, startInProcess, stopAll } from '../support/processes/program.ts';
+import { TLS } from '../support/processes/replicas.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
 import { interoperabilityRequired } from './peers.ts';
 
@@ -64,10 +65,7 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     'a connection that %s gives up is reset, and lets the process exit',
     async (_name, run) => {
       const program = fileURLToPath(new URL('reset-connection.mjs', import.meta.url));
-      const [cert, key] = ['crt', 'key'].map((kind) =>
-        readFileSync(new URL(`../../testdata/tls/shared.${kind}`, import.meta.url), 'utf8'),
-      );
-      for (const tls of [undefined, { cert, key }]) {
+      for (const tls of [undefined, { cert: String(TLS.cert), key: String(TLS.key) }]) {
         const [greeted, end] = [withResolvers<Connection>(), withResolvers()];
         const listener = await openNetwork(tls).listen('127.0.0.1:0', (accepted) => {
           accepted.start({ data: () => greeted.resolve(accepted), close: end.resolve });
