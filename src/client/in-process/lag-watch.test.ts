@@ -72,6 +72,7 @@ test('a node that has the data but answers late is not lagging, and gives no pro
 test.for([
   ['keeps up', 1, 1, 2, 0],
   ['is far from the leader', 1, 3 * SLOW_MS, 2, 1],
+  ['is busy, and just behind the leader', SLOW_MS + 1.5 * LAGGING_MS, SLOW_MS, 2, 1],
   ['is lagging', 3 * SLOW_MS, 1, undefined, 1],
 ] as const)('a draft on a node that %s', async ([, applyMs, answerMs, expected, questions]) => {
   const { clock, node, watch, commit } = setUp();
@@ -84,6 +85,7 @@ test.for([
   };
   expect(await clock.until(watch.forDraft('app', askLeader))).toBe(expected);
   expect(asked).toBe(questions);
+  expect(watch.isBehind).toBe(expected === undefined);
 });
 
 test('drafts share a read index of the leader only if it was asked for after they began', async () => {

@@ -1,4 +1,4 @@
-import { type Clock, type LogIndex, withResolvers } from '../../common/base/index.ts';
+import { type Clock, type LogIndex, pause, withResolvers } from '../../common/base/index.ts';
 import type { Proof } from '../../common/paths/index.ts';
 import type { Grant } from '../../common/wire/index.ts';
 import type { InProcessNode } from './node.ts';
@@ -78,15 +78,20 @@ export class LagWatch {
     const late = this.#clock.after(LAGGING_MS, () => {
       if (this.#asked === tooOld || this.#asked?.database !== database)
         this.#asked = { database, index: askLeader() };
-      this.#asked.index.then(
-        (index) => resolve(this.#hasApplied(index) ? index : undefined),
-        () => resolve(undefined),
-      );
+      this.#asked.index
+        .then((index) => this.#ifAppliedInTime(index))
+        .then(resolve, () => resolve(undefined));
     });
     this.#node.confirm('linearizable', resolve);
     const index = await promise;
     late.cancel();
     return index;
+  }
+
+  /** Under load, the leader's read index often arrives just before a healthy follower has applied it. */
+  async #ifAppliedInTime(index: LogIndex): Promise<LogIndex | undefined> {
+    if (!this.#isLagging && this.#node.applied < index) await pause(this.#clock, LAGGING_MS);
+    return this.#hasApplied(index) ? index : undefined;
   }
 
   /** Records the index as missed if the answer is no. */
