@@ -88,6 +88,16 @@ test.for([
   expect(watch.isBehind).toBe(expected === undefined);
 });
 
+test('a draft does not wait a second time for a node that was late for the last grant', async () => {
+  const { clock, node, watch, commit, grant } = setUp();
+  node.applyMs = SLOW_MS;
+  await grant();
+  const index = commit();
+  const beganAt = clock.now();
+  expect(await clock.until(watch.forDraft('app', async () => index))).toBeUndefined();
+  expect(clock.now() - beganAt).toBe(LAGGING_MS);
+});
+
 test('drafts share a read index of the leader only if it was asked for after they began', async () => {
   const { clock, node, watch, commit } = setUp();
   node.answerMs = 10 * SLOW_MS;
