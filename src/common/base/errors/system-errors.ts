@@ -76,6 +76,11 @@ export function codeOf(error: unknown): string {
   return names.find((name) => SYSTEM_ERRORS[name]?.numbers?.includes(number)) ?? code;
 }
 
+/** Whether the operating system has reported this error. Node's own codes, such as ERR_OUT_OF_RANGE, mean a defect. */
+export function isSystemError(error: unknown): boolean {
+  return isError(error) && ('errno' in error || /^E[A-Z0-9]+$/.test(codeOf(error)));
+}
+
 function kindOf(error: unknown): SystemErrorKind {
   return SYSTEM_ERRORS[codeOf(error)]?.kind ?? 'fatal';
 }

@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { PAGE_SIZE_BYTES, QuorateError } from '../../base/index.ts';
+import { DamagedPage, PAGE_SIZE_BYTES, QuorateError, type SharedFile } from '../../base/index.ts';
 import { crc32 } from '../../wire/index.ts';
 import { PageFileReader } from './page-file-reader.ts';
 
@@ -49,5 +49,39 @@ it('running out of file descriptors fails the read, but is not reported as a dam
     spy.mockRestore();
     syncBuiltinESMExports();
   }
+  expect(fs.existsSync(join(root, 'quorate-checkpoint'))).toBe(true);
+});
+
+/** Returns what a read throws if `fs.readSync` fails with `error`. */
+function errorOfRead(error: Error, file?: SharedFile): unknown {
+  const reader = new PageFileReader({ dir: root });
+  const spy = vi.spyOn(fs, 'readSync').mockImplementation(() => {
+    throw error;
+  });
+  syncBuiltinESMExports();
+  try {
+    return reader.read(1, crc32(PAGE), new Uint8Array(PAGE_SIZE_BYTES), 0, file);
+  } catch (thrown) {
+    return thrown;
+  } finally {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  }
+}
+
+it('an error of the system counts as damage, also in a temporary file', () => {
+  const error = Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
+  expect(errorOfRead(error, { descriptor: 1 })).toBeInstanceOf(DamagedPage);
+  expect(fs.existsSync(join(root, 'quorate-checkpoint'))).toBe(true);
+  expect(errorOfRead(error)).toBeInstanceOf(DamagedPage);
+  expect(fs.existsSync(join(root, 'quorate-checkpoint'))).toBe(false);
+});
+
+it.each([
+  new RangeError('start offset of Uint32Array should be a multiple of 4'),
+  Object.assign(new RangeError('"length" is out of range'), { code: 'ERR_OUT_OF_RANGE' }),
+])('a defect is not reported as damage, and the checkpoint stays: %s', (defect) => {
+  expect(errorOfRead(defect)).toBe(defect);
+  expect(errorOfRead(defect, { descriptor: 1 })).toBe(defect);
   expect(fs.existsSync(join(root, 'quorate-checkpoint'))).toBe(true);
 });

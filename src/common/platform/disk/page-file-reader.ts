@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import {
   DamagedPage,
   isShortage,
+  isSystemError,
   messageOf,
   PAGE_SIZE_BYTES,
   QuorateError,
@@ -59,21 +60,22 @@ export class PageFileReader {
   readonly #readOnce: ReadStoredPage = (place, checksum, target, offset, file) => {
     const image = target.subarray(offset, offset + PAGE_SIZE_BYTES);
     if (file !== undefined) {
-      readShared(file, place * PAGE_SIZE_BYTES, image);
-      if (crc32(image) === checksum) return;
-      throw new DamagedPage(`a page of a temporary file in ${this.#directory.dir} is damaged`);
+      const reason = damageOf(() => {
+        readShared(file, place * PAGE_SIZE_BYTES, image);
+        return crc32(image) === checksum;
+      });
+      if (reason === undefined) return;
+      throw new DamagedPage(
+        `a page of a temporary file in ${this.#directory.dir} is damaged or unreadable: ${reason}`,
+      );
     }
-    let reason = 'it has a wrong checksum';
-    try {
-      if (this.#readChecked(place, checksum, image)) return;
+    const reason = damageOf(() => {
+      if (this.#readChecked(place, checksum, image)) return true;
       // Wrong checksum: reopen and retry, because another node may have replaced the file since it was opened.
       this.close();
-      if (this.#readChecked(place, checksum, image)) return;
-    } catch (error) {
-      // A shortage does not mean that the page is damaged.
-      if (isShortage(error)) throw error;
-      reason = messageOf(error);
-    }
+      return this.#readChecked(place, checksum, image);
+    });
+    if (reason === undefined) return;
     const checkpoint = join(this.#directory.dir, CHECKPOINT_NAME);
     let remedy = 'Restart the node';
     try {
@@ -107,5 +109,18 @@ export class PageFileReader {
   close(): void {
     this.#file?.close();
     this.#file = undefined;
+  }
+}
+
+/**
+ * Calls `read`, which returns whether the checksum is right. Returns why the page counts as damaged; undefined = it is
+ * intact. A shortage and a defect say nothing about the disk, and are thrown again.
+ */
+function damageOf(read: () => boolean): string | undefined {
+  try {
+    return read() ? undefined : 'it has a wrong checksum';
+  } catch (error) {
+    if (isShortage(error) || !isSystemError(error)) throw error;
+    return messageOf(error);
   }
 }

@@ -29,3 +29,17 @@ test('any part of a file is encrypted as XTS does it in units of 16 KiB, whateve
     }),
   );
 });
+
+test('a buffer is decrypted at any alignment, as SQLite gives it for overflow pages, and unwritten blocks stay zero', () => {
+  const cipher = new FileCipher();
+  const plain = randomBytes(UNIT_BYTES + 4096).fill(0, 4096, 4096 + BLOCK_BYTES);
+  const stored = Buffer.from(plain);
+  cipher.encrypt(0, stored);
+  stored.fill(0, 4096, 4096 + BLOCK_BYTES);
+  for (let shift = 0; shift < 8; shift++) {
+    const target = new Uint8Array(shift + stored.length).subarray(shift);
+    target.set(stored);
+    cipher.decrypt(0, target);
+    expect(Buffer.from(target)).toEqual(plain);
+  }
+});

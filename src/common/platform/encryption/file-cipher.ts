@@ -81,10 +81,8 @@ export class FileCipher {
     for (const [at, unit] of units(offset, bytes, this.#unitBytes)) {
       if (Buffer.compare(unit, ZEROS.subarray(0, unit.length)) === 0) continue;
       const plain = this.#run(createDecipheriv, at, unit);
-      const words = new Uint32Array(unit.buffer, unit.byteOffset, unit.length / 4);
-      for (let i = 0; i < words.length; i += 4) {
-        const isUnwritten = (words[i] | words[i + 1] | words[i + 2] | words[i + 3]) === 0;
-        if (isUnwritten) plain.fill(0, 4 * i, 4 * i + BLOCK_BYTES);
+      for (let block = 0; block < unit.length; block += BLOCK_BYTES) {
+        if (isUnwritten(unit, block)) plain.fill(0, block, block + BLOCK_BYTES);
       }
       unit.set(plain);
     }
@@ -113,6 +111,14 @@ export function keyIdIn(header: Uint8Array): string | undefined {
   const isEncrypted = Buffer.compare(header.subarray(0, MAGIC.length), MAGIC) === 0;
   const id = String.fromCharCode(...header.subarray(MAGIC.length, ID_END));
   return isEncrypted && /^[0-9a-f]{16}$/.test(id) ? id : undefined;
+}
+
+/** Whether the block at `start` is all zeroes. It reads single bytes, since SQLite's buffers have any alignment. */
+function isUnwritten(bytes: Uint8Array, start: number): boolean {
+  for (let at = start; at < start + BLOCK_BYTES; at++) {
+    if (bytes[at] !== 0) return false;
+  }
+  return true;
 }
 
 /** Splits bytes at the boundaries of XTS units. */

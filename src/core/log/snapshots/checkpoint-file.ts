@@ -78,8 +78,9 @@ function read(reader: ByteReader): Checkpoint {
   const { index, term, members, committed, terms, sizes } = HEAD.read(reader);
   const databases = sizes.map(({ name, pages }) => ({
     name,
-    places: new Int32Array(reader.take(4 * pages).slice().buffer),
-    checksums: new Uint32Array(reader.take(4 * pages).slice().buffer),
+    // The copies align the words. `slice` would not copy a Buffer.
+    places: new Int32Array(new Uint8Array(reader.take(4 * pages)).buffer),
+    checksums: new Uint32Array(new Uint8Array(reader.take(4 * pages)).buffer),
   }));
   const state = { ...decodeSnapshotMeta(members), index, term };
   const committedTerm = committed.term === 0 ? TAIL.read(reader).term : committed.term;
