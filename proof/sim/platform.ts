@@ -16,7 +16,8 @@ import { compileSqlite } from '../../src/core/engine/index.ts';
 import type { DiskView } from './twins/disk.ts';
 
 /** A key of every simulated disk that is encrypted. */
-const KEYS = parseFileKeys('5e'.repeat(32));
+const KEY_FILE = '5e'.repeat(32);
+const KEYS = parseFileKeys(KEY_FILE);
 
 // What a run needs of the platform. None of it decides what happens.
 
@@ -66,6 +67,7 @@ export function encryptedDisk(seed = 1): DiskView {
     return opened;
   };
   return {
+    encryptionKey: KEY_FILE,
     mount: (disk) => new EncryptedDisk(disk, KEYS, makeCipher),
     content: (file, offset, end) => {
       const cipher = cipherOf(file);

@@ -78,8 +78,10 @@ export type DiskFault =
  */
 export type Hold = 'reader' | 'unshared';
 
-/** How programs see the files of a disk, for example through encryption. */
+/** How programs see the files of an encrypted disk. */
 export interface DiskView {
+  /** The text of the key file. */
+  readonly encryptionKey: string;
   mount(disk: Disk): Disk;
   /** Content that programs read in a file, from `offset` to `end` or the end of the file. */
   content(file: Uint8Array, offset: number, end: number): Uint8Array;
@@ -132,6 +134,11 @@ export class SimulatedDisk {
   /** Calls made so far. */
   get calls(): number {
     return this.#calls;
+  }
+
+  /** Undefined = the disk is not encrypted. */
+  get encryptionKey(): string | undefined {
+    return this.#options.view?.encryptionKey;
   }
 
   /** Returns the view of a new process. With a clock, it waits for held files as a real disk does. */

@@ -59,7 +59,7 @@ function heldBy({ node, threads, temporaryFiles }: SimulatedProcess): Held {
     drafts: node.drafts.open,
     'bytes of scripts': node.drafts.scriptBytes,
     'reader connections': reader.held.connections,
-    'temporary files': temporaryFiles.open,
+    'temporary files': temporaryFiles?.open ?? 0,
   };
 }
 

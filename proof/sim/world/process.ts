@@ -1,7 +1,6 @@
 import {
   assert,
   type Clock,
-  DamagedPage,
   type HashFactory,
   hangUp,
   type Logger,
@@ -11,19 +10,16 @@ import {
   must,
   type Network,
   type NodeId,
-  PAGE_SIZE_BYTES,
   type Port,
   QuorateError,
   SeededRandom,
 } from '../../../src/common/base/index.ts';
 import {
-  CHECKPOINT_NAME,
   PAGES_NAME,
   type PlacedDatabase,
   type ReadStoredPage,
 } from '../../../src/common/cluster/index.ts';
 import {
-  crc32,
   encodeSnapshotDatabase,
   encodeSnapshotHeader,
   READS_FORMAT_2,
@@ -55,9 +51,9 @@ import { likeC } from '../twins/like-c.ts';
 import { diallingReplicas, lacking, likeOlder, withoutDrafts } from '../twins/like-older.ts';
 import type { SimulatedNetwork } from '../twins/network.ts';
 import { type PortDelays, simulatedPorts } from '../twins/ports.ts';
+import { CountedFiles, ProcessFiles } from '../twins/process-files.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
 import { type SlowStatements, StatementTimes } from '../twins/statement-times.ts';
-import { CountedFiles, memoryFile, withMemoryFiles } from '../twins/temporary-file.ts';
 import type { TraceHash } from '../twins/trace-hash.ts';
 import { WorkingClock } from '../twins/working-clock.ts';
 import type { LogFormats } from './log-formats.ts';
@@ -152,7 +148,7 @@ export class SimulatedProcess {
   /** The threads of the node that run SQL; undefined if it runs a released version. */
   threads: { readonly machine: Machine; readonly reader: Reader } | undefined;
   /** The temporary files of its statements. */
-  temporaryFiles = new CountedFiles();
+  temporaryFiles: CountedFiles | undefined;
   /** At the last crash: highest index that a leader of this node's term had counted as stored here. */
   #counted: LogIndex = logIndex(0);
   /** Whether the machine was removed with its disk, so that it never starts again. */
@@ -270,7 +266,7 @@ export class SimulatedProcess {
     } else if (this.damaged && error instanceof QuorateError && DAMAGE.has(error.code)) {
       this.#environment.log('info', this.address, `refuses to start: ${error.message}`);
       this.stop(false);
-    } else if (this.damaged && String(error).includes('of the page file is damaged')) {
+    } else if (this.damaged && String(error).includes(`${PAGES_NAME} is damaged`)) {
       // The next start does without it.
       this.stop(false);
       void this.start('resume');
@@ -413,7 +409,8 @@ export class SimulatedProcess {
     const memory = draw % 4 < 2 ? { memoryBytes: 2 ** 17 } : {};
     // Some of the latter put the other pages into a temporary file.
     const spills = draw % 8 < 2;
-    this.temporaryFiles = new CountedFiles();
+    const files = new ProcessFiles(this.disk);
+    this.temporaryFiles = new CountedFiles(files);
     const temporaryFile = this.temporaryFiles.create;
     const threadClock = (): Clock =>
       this.#environment.hasWorkingClocks ? new WorkingClock(clock) : clock;
@@ -426,11 +423,11 @@ export class SimulatedProcess {
       clock: threadClock(),
       random: own,
       limits,
-      readPlace: withMemoryFiles(this.#readPlace),
+      readPlace: files.pageReader(),
       temporaryFile,
     });
     // The file for pages stays open for as long as the node runs.
-    machine.arena.temporaryFile = spills ? memoryFile : undefined;
+    machine.arena.temporaryFile = spills ? files.temporaryFile : undefined;
     const { directory } = machine;
     const readerThread = new code.Reader({
       port: this.#noticingDryRuns(readerEnd),
@@ -458,7 +455,7 @@ export class SimulatedProcess {
       this.#environment.invariants.leases.started(this.id, () => reads.leased()?.index);
     const forks = hasShortReader ? code.Forks.short(published) : undefined;
     const disk = this.disk.mount();
-    const port = this.#watched(nodeEnd);
+    const port = this.#watched(nodeEnd, files.pageReader());
     const recorder = new code.NodeRecorder(clock, log);
     const found = await code.FoundDirectory.read(disk, port, recorder.work);
     const node = await code.Node.start(
@@ -576,17 +573,6 @@ export class SimulatedProcess {
     };
   }
 
-  /** Reads a single page synchronously, as programs see the disk. */
-  readonly #readPlace: ReadStoredPage = (place, checksum, target, offset) => {
-    const at = place * PAGE_SIZE_BYTES;
-    const image = this.disk.content(PAGES_NAME, at, at + PAGE_SIZE_BYTES);
-    if (crc32(image) !== checksum) {
-      this.disk.erase(CHECKPOINT_NAME);
-      throw new DamagedPage(`place ${place} of the page file is damaged`);
-    }
-    target.set(image, offset);
-  };
-
   /** Calls `onDryRun` however the request arrives, also when the reader drains its port in the middle of other work. */
   #noticingDryRuns(port: Port<FromReader, ToReader>): Port<FromReader, ToReader> {
     return {
@@ -602,7 +588,10 @@ export class SimulatedProcess {
   }
 
   /** Returns the node's port to its machine, and checks what is applied. */
-  #watched(port: Port<ToMachine, FromMachine>): Port<ToMachine, FromMachine> {
+  #watched(
+    port: Port<ToMachine, FromMachine>,
+    readPlace: ReadStoredPage,
+  ): Port<ToMachine, FromMachine> {
     /** Entries that were created and not published, in order. */
     const seals = new Map<string, Uint8Array[]>();
     const key = (seal: { epoch: number; database: string; sequence: number }): string =>
@@ -623,7 +612,7 @@ export class SimulatedProcess {
         else if (message.kind === 'restore-end' && message.commit && start !== undefined) {
           const { index, placed } = start;
           if (!this.damaged) {
-            this.#guard(() => invariants.starts(this.id, index, placed, this.#readPlace));
+            this.#guard(() => invariants.starts(this.id, index, placed, readPlace));
           }
         } else if (message.kind === 'cut' && message.database === undefined) {
           cuts.set(message.id, { index: logIndex(0), chunks: [], isWhole: false });

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { memoryFile } from '../../../proof/sim/twins/temporary-file.ts';
 import { one, testEngine } from '../../../test/support/engine-pair.ts';
+import { TemporaryDisk } from '../../../test/support/temporary-disk.ts';
 import {
   ForkStore,
   type Overflow,
@@ -65,7 +65,7 @@ it('a fork starts as its base version, keeps its writes private, and survives sh
 
 it('a fork commits a transaction whose page 1 is beyond its memory', () => {
   const store = below();
-  const file = new SpilledPages(memoryFile);
+  const file = new SpilledPages(() => new TemporaryDisk().file());
   const { copy, pin } = fork(store, { memoryPages: 16, file });
   const connection = open(copy);
   // This outgrows SQLite's cache, which writes page 1 only at the commit.

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { memoryFile } from '../../../proof/sim/twins/temporary-file.ts';
+import { EncryptedPages } from '../../../test/support/pages/encrypted-pages.ts';
 import { type Model, PageFileTwin } from '../../../test/support/pages/page-file-twin.ts';
 import { runsOr } from '../../../test/support/seeds.ts';
 import { TemporaryDisk } from '../../../test/support/temporary-disk.ts';
@@ -85,13 +85,13 @@ class Harness {
   tag = 0;
   index = 0;
 
-  /** With a temporary file, memory has room for one page only. */
-  constructor(temporaryFile?: TemporaryFile) {
+  /** With a temporary file, which must be one of `pages.files`, memory has room for one page only. */
+  constructor(pages = new EncryptedPages(), temporaryFile?: TemporaryFile) {
     const memory = temporaryFile === undefined ? {} : { memoryBytes: PAGE_SIZE_BYTES };
     this.arena = new SlotArena({ poison: true, ...memory });
     if (temporaryFile !== undefined) this.arena.temporaryFile = () => temporaryFile;
     this.store = new PageStore(this.arena);
-    this.file = new PageFileTwin(this.store);
+    this.file = new PageFileTwin(this.store, pages);
     this.shared = new SharedPageReader(this.arena, this.store.shared);
   }
 
@@ -291,8 +291,9 @@ describe('page store against a model', () => {
     let written = 0;
     fc.assert(
       fc.property(fc.array(operation, { maxLength: 60 }), (operations) => {
-        const file = memoryFile();
-        const harness = new Harness({
+        const pages = new EncryptedPages();
+        const file = pages.files.temporaryFile();
+        const harness = new Harness(pages, {
           ...file,
           write: (offset, bytes) => {
             written++;
@@ -312,8 +313,9 @@ describe('page store against a model', () => {
   });
 
   test('pages stay in memory when the disk is full, including those that were in the temporary file', () => {
-    const disk = new TemporaryDisk();
-    const h = new Harness(disk.file());
+    const pages = new EncryptedPages();
+    const disk = new TemporaryDisk(pages.files);
+    const h = new Harness(pages, disk.file());
     const pin = h.store.pinHead();
     h.store.beginWrite(pin);
     const put = (tag: number): void => {

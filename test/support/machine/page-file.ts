@@ -7,24 +7,28 @@ import {
 import type {
   ChangedPages,
   PlacedDatabase,
+  ReadStoredPage,
   StoredPages,
 } from '../../../src/common/cluster/index.ts';
+import { EncryptedPages } from '../pages/encrypted-pages.ts';
 import { World } from './world.ts';
 
-/** A page file in memory. Pages that no checkpoint refers to are overwritten at once. */
+/** An encrypted page file in memory. Pages that no checkpoint refers to are overwritten at once. */
 export class TestPageFile {
-  readonly #images = new Map<number, Uint8Array>();
+  readonly #pages = new EncryptedPages();
+  readonly #read = this.#pages.files.pageReader();
   #databases: readonly PlacedDatabase[] = [];
   #index = 0;
   /** Number of pages that were read individually. */
   reads = 0;
 
-  readonly read = (place: number, checksum: number, target: Uint8Array, offset: number): void => {
-    this.reads++;
-    const image = must(this.#images.get(place), `nothing is at place ${place}`);
-    if (image[100] !== checksum) throw new Error(`place ${place} has another page`);
-    target.set(image, offset);
+  readonly read: ReadStoredPage = (place, checksum, target, offset, temporary) => {
+    if (temporary === undefined) this.reads++;
+    this.#read(place, checksum, target, offset, temporary);
   };
+
+  /** Creates a temporary file whose pages `read` can read. */
+  readonly temporaryFile = this.#pages.files.temporaryFile;
 
   /** Makes a checkpoint, as a node does; no effect unless `isFinished`. `meanwhile` runs before its end is sent. */
   store(world: World, id: number, isFinished = true, meanwhile = () => {}): void {
@@ -53,7 +57,7 @@ export class TestPageFile {
     this.#index = cut.index;
     const named = new Set(this.#databases.flatMap(({ places }) => [...places]));
     for (const place of [...cut.retainedPlaces, ...left]) named.add(place);
-    for (const place of this.#images.keys()) if (!named.has(place)) this.#images.delete(place);
+    for (const place of this.#pages.places) if (!named.has(place)) this.#pages.free(place);
     world.send({ kind: 'release-cut', id, stored });
     // The machine releases memory in pieces, and others have their turn in between.
     world.clock.advance(1);
@@ -61,11 +65,11 @@ export class TestPageFile {
 
   /** Moves some pages. `left` gets the old places, which are still read until the machine knows the new ones. */
   #move(name: string, next: Map<string, PlacedDatabase>, left: Set<number>): StoredPages[] {
-    const { places } = must(next.get(name));
+    const { places, checksums } = must(next.get(name));
     const numbers = [...places.keys()].filter((i) => places[i] % 3 === 1).map((i) => i + 1);
     const images = new Uint8Array(numbers.length * PAGE_SIZE_BYTES);
     for (const [i, number] of numbers.entries()) {
-      images.set(must(this.#images.get(places[number - 1])), i * PAGE_SIZE_BYTES);
+      this.#read(places[number - 1], checksums[number - 1], images, i * PAGE_SIZE_BYTES);
       left.add(places[number - 1]);
     }
     const changes = { database: name, pages: places.length, isNew: false, numbers, images };
@@ -79,14 +83,11 @@ export class TestPageFile {
     const checksums = new Uint32Array(pages);
     places.set(before?.places.subarray(0, pages) ?? []);
     checksums.set(before?.checksums.subarray(0, pages) ?? []);
-    let place = 1;
     for (const [i, number] of numbers.entries()) {
-      const image = images.slice(i * PAGE_SIZE_BYTES, (i + 1) * PAGE_SIZE_BYTES);
-      // The lowest free place, so that places are soon used again.
-      while (this.#images.has(place)) place++;
+      const image = images.subarray(i * PAGE_SIZE_BYTES, (i + 1) * PAGE_SIZE_BYTES);
+      const { place, checksum } = this.#pages.add(image);
       places[number - 1] = place;
-      checksums[number - 1] = image[100];
-      this.#images.set(place, image);
+      checksums[number - 1] = checksum;
     }
     next.set(name, { name, places, checksums });
     return {

@@ -1,5 +1,4 @@
 import { loadSqlite } from '../../../proof/sim/platform.ts';
-import { withMemoryFiles } from '../../../proof/sim/twins/temporary-file.ts';
 import {
   type Clock,
   type Limits,
@@ -199,7 +198,7 @@ export class World {
       arena: this.arena,
       cacheBytes: options.cacheBytes,
       statementMs: options.statementMs ?? 0,
-      readPlace: options.readPlace && withMemoryFiles(options.readPlace),
+      readPlace: options.readPlace,
       temporaryFile: options.temporaryFile,
       ...(options.limits === undefined ? {} : { limits: options.limits }),
     });

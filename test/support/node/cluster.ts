@@ -3,6 +3,7 @@ import { SimulatedDisk } from '../../../proof/sim/twins/disk.ts';
 import { likeC } from '../../../proof/sim/twins/like-c.ts';
 import { CALM_NETWORK, SimulatedNetwork } from '../../../proof/sim/twins/network.ts';
 import { simulatedPorts } from '../../../proof/sim/twins/ports.ts';
+import { ProcessFiles } from '../../../proof/sim/twins/process-files.ts';
 import { ProcessClock, Scheduler } from '../../../proof/sim/twins/scheduler.ts';
 import {
   type Connection,
@@ -11,13 +12,10 @@ import {
   logIndex,
   type Network,
   type NodeId,
-  PAGE_SIZE_BYTES,
   SeededRandom,
   silent,
 } from '../../../src/common/base/index.ts';
-import { PAGES_NAME, type ReadStoredPage } from '../../../src/common/cluster/index.ts';
 import { NodeRecorder } from '../../../src/common/metrics/index.ts';
-import { crc32 } from '../../../src/common/wire/index.ts';
 import {
   Forks,
   type FromMachine,
@@ -173,7 +171,7 @@ export class Cluster {
       const shared = { module: SQLITE, clock, random: this.random };
       const memory = this.memoryBytes === undefined ? {} : { memoryBytes: this.memoryBytes };
       const arena = new SlotArena({ poison: true, ...memory });
-      const readPlace = readerOf(process.disk);
+      const readPlace = new ProcessFiles(process.disk).pageReader();
       const { directory } = new Machine({ ...shared, port: machineEnd, arena, readPlace });
       process.directory = directory;
       new Reader({ ...shared, port: readerEnd, directory });
@@ -340,16 +338,6 @@ export class Cluster {
   execute(id: NodeId, sql: string, options: Partial<NodeRequest> = {}): Promise<Outcome> {
     return this.until(this.submit(id, sql, options));
   }
-}
-
-/** Reads pages of the page file, as a node does on a real disk. */
-function readerOf(disk: SimulatedDisk): ReadStoredPage {
-  return (place, checksum, target, offset) => {
-    const at = place * PAGE_SIZE_BYTES;
-    const image = disk.image(PAGES_NAME).content.subarray(at, at + PAGE_SIZE_BYTES);
-    if (crc32(image) !== checksum) throw new Error(`place ${place} has another page`);
-    target.set(image, offset);
-  };
 }
 
 export function request(sql: string, options: Partial<NodeRequest>): NodeRequest {

@@ -1,7 +1,7 @@
-import { withMemoryFiles } from '../../../proof/sim/twins/temporary-file.ts';
-import { assert, must, PAGE_SIZE_BYTES } from '../../../src/common/base/index.ts';
+import { must, PAGE_SIZE_BYTES } from '../../../src/common/base/index.ts';
 import type { StoredPages } from '../../../src/common/cluster/index.ts';
 import type { PageStore, Pin } from '../../../src/core/pages/index.ts';
+import type { EncryptedPages } from './encrypted-pages.ts';
 
 /** Expected content of a database: its size, and a tag for each page. An absent page reads as zeroes. */
 export interface Model {
@@ -11,13 +11,14 @@ export interface Model {
 
 interface StoredPage {
   readonly place: number;
+  readonly checksum: number;
   readonly tag: number;
 }
 
 /** The page file of one store. A place is overwritten as soon as a real page file may do so. */
 export class PageFileTwin {
   readonly #store: PageStore;
-  readonly #images = new Map<number, Uint8Array>();
+  readonly #pages: EncryptedPages;
   #stored: ReadonlyMap<number, StoredPage> = new Map();
   #checkpoint:
     | {
@@ -29,14 +30,10 @@ export class PageFileTwin {
       }
     | undefined;
 
-  constructor(store: PageStore) {
+  constructor(store: PageStore, pages: EncryptedPages) {
     this.#store = store;
-    store.memory.readPlace = withMemoryFiles((place, checksum, target, offset) => {
-      const page = must(this.#images.get(place), `nothing is at place ${place}`);
-      const tag = new DataView(page.buffer).getUint32(2048);
-      assert(tag === checksum, () => `place ${place} has page ${tag}, not ${checksum}`);
-      target.set(page, offset);
-    });
+    this.#pages = pages;
+    store.memory.readPlace = pages.files.pageReader();
   }
 
   /** Writes changed pages of the published version, and moves those whose number has a bit in common with `moved`. */
@@ -53,17 +50,14 @@ export class PageFileTwin {
         if ((number & moved) === 0) continue;
         kept.add(before.place);
       }
-      let place = 1;
-      while (this.#images.has(place)) place++;
       const page = new Uint8Array(PAGE_SIZE_BYTES);
       this.#store.copyPage(pin.version, number, page, 0);
-      this.#images.set(place, page);
-      next.set(number, { place, tag });
+      next.set(number, { ...this.#pages.add(page), tag });
       numbers.push(number);
     }
     const written = numbers.map((number) => must(next.get(number)));
     const places = Int32Array.from(written, ({ place }) => place);
-    const checksums = Uint32Array.from(written, ({ tag }) => tag);
+    const checksums = Uint32Array.from(written, ({ checksum }) => checksum);
     this.#checkpoint = { pin, next, kept, pages: { database: 'a', numbers, places, checksums } };
   }
 
@@ -75,11 +69,11 @@ export class PageFileTwin {
     if (isFinished) {
       this.#stored = next;
       const named = new Set([...next.values()].map(({ place }) => place));
-      for (const place of this.#images.keys()) {
-        if (!named.has(place) && !kept.has(place)) this.#images.delete(place);
+      for (const place of this.#pages.places) {
+        if (!named.has(place) && !kept.has(place)) this.#pages.free(place);
       }
       this.#store.recordCheckpoint(pages, isLowOnMemory ? pin.version : undefined);
-    } else for (const place of pages.places) this.#images.delete(place);
+    } else for (const place of pages.places) this.#pages.free(place);
     this.#store.release(pin);
   }
 }

@@ -1,4 +1,3 @@
-import * as fs from 'node:fs';
 import { join } from 'node:path';
 import {
   DamagedPage,
@@ -12,6 +11,7 @@ import {
 import { CHECKPOINT_NAME, PAGES_NAME, type ReadStoredPage } from '../../cluster/index.ts';
 import { crc32 } from '../../wire/index.ts';
 import { type DirectoryOptions, StoredFile } from './stored-file.ts';
+import { type SyncFiles, systemFiles } from './sync-files.ts';
 import { readShared } from './temporary-file.ts';
 
 const PAUSE_MS = 20;
@@ -27,14 +27,16 @@ export class PageFileReader {
   readonly #directory: DirectoryOptions;
   readonly #path: string;
   readonly #waits: boolean;
+  readonly #files: SyncFiles;
   #file: StoredFile | undefined;
 
   /**
    * During a shortage, as of file descriptors, a read throws OVERLOADED. With `waits` it blocks instead, which suits a
    * thread that must apply each entry, and that does not run the code that could end the shortage.
    */
-  constructor(directory: DirectoryOptions, { waits = false } = {}) {
+  constructor(directory: DirectoryOptions, { waits = false, files = systemFiles } = {}) {
     this.#waits = waits;
+    this.#files = files;
     this.#directory = directory;
     this.#path = join(directory.dir, PAGES_NAME);
     try {
@@ -61,7 +63,7 @@ export class PageFileReader {
     const image = target.subarray(offset, offset + PAGE_SIZE_BYTES);
     if (file !== undefined) {
       const reason = damageOf(() => {
-        readShared(file, place * PAGE_SIZE_BYTES, image);
+        readShared(this.#files, file, place * PAGE_SIZE_BYTES, image);
         return crc32(image) === checksum;
       });
       if (reason === undefined) return;
@@ -79,7 +81,7 @@ export class PageFileReader {
     const checkpoint = join(this.#directory.dir, CHECKPOINT_NAME);
     let remedy = 'Restart the node';
     try {
-      fs.rmSync(checkpoint, { force: true });
+      this.#files.remove(checkpoint);
     } catch {
       remedy = `Delete ${checkpoint} and restart the node`;
     }
@@ -103,7 +105,7 @@ export class PageFileReader {
   }
 
   #open(): StoredFile {
-    return new StoredFile(this.#path, this.#directory.encryptionKey);
+    return new StoredFile(this.#path, this.#directory.encryptionKey, this.#files);
   }
 
   close(): void {

@@ -1,7 +1,7 @@
-import * as fs from 'node:fs';
 import { sizeOfContent } from '../encryption/encrypted-file.ts';
 import { FileCipher, HEADER_BYTES, keyIdIn, SEALED_BYTES } from '../encryption/file-cipher.ts';
 import { parseFileKeys } from '../encryption/file-keys.ts';
+import { type SyncFiles, systemFiles } from './sync-files.ts';
 
 /** The data directory of a node, and the text of its key file if it is encrypted. */
 export interface DirectoryOptions {
@@ -15,15 +15,17 @@ export class StoredFile {
   /** Id of the key that is needed to read the file and was not given. */
   readonly missingKey: string | undefined;
   readonly isEncrypted: boolean;
-  readonly #file: number;
+  readonly #files: SyncFiles;
+  readonly #descriptor: number;
   readonly #cipher: FileCipher | undefined;
 
-  constructor(path: string, encryptionKey?: string) {
-    this.#file = fs.openSync(path, 'r');
+  constructor(path: string, encryptionKey?: string, files = systemFiles) {
+    this.#files = files;
+    this.#descriptor = files.open(path, 'read');
     const header = new Uint8Array(SEALED_BYTES);
-    fs.readSync(this.#file, header, 0, header.length, 0);
+    files.read(this.#descriptor, 0, header);
     const needed = keyIdIn(header);
-    const { size } = fs.fstatSync(this.#file);
+    const size = files.size(this.#descriptor);
     this.isEncrypted = needed !== undefined;
     this.sizeBytes = this.isEncrypted ? sizeOfContent(size) : size;
     const keys = encryptionKey === undefined ? [] : parseFileKeys(encryptionKey);
@@ -35,12 +37,12 @@ export class StoredFile {
 
   read(offset: number, target: Uint8Array): number {
     const before = this.#cipher === undefined ? 0 : HEADER_BYTES;
-    const count = fs.readSync(this.#file, target, 0, target.length, before + offset);
+    const count = this.#files.read(this.#descriptor, before + offset, target);
     this.#cipher?.decrypt(offset, target);
     return Math.min(count, Math.max(0, this.sizeBytes - offset));
   }
 
   close(): void {
-    fs.closeSync(this.#file);
+    this.#files.close(this.#descriptor);
   }
 }

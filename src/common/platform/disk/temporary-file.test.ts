@@ -29,7 +29,9 @@ test('a temporary file has no name, and contains the written data', () => {
 
 test('an encrypted temporary file has the same content as a plain one after any writes', () => {
   const dir = mkdtempSync(join(tmpdir(), 'quorate-temporary-'));
-  const files = [{ dir }, { dir, encryptionKey: 'ab'.repeat(32) }].map(openTemporaryFile);
+  const files = [{ dir }, { dir, encryptionKey: 'ab'.repeat(32) }].map((options) =>
+    openTemporaryFile(options),
+  );
   const random = new SeededRandom(1);
   try {
     for (let step = 0; step < 500; step++) {

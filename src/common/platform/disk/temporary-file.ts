@@ -1,17 +1,20 @@
 import { randomUUID } from 'node:crypto';
-import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { codeOf, PAGE_SIZE_BYTES, type SharedFile, type TemporaryFile } from '../../base/index.ts';
 import { BLOCK_BYTES, FileCipher } from '../encryption/file-cipher.ts';
 import { diskError } from '../files/file-call.ts';
 import { isDeno } from '../runtime.ts';
 import type { DirectoryOptions } from './stored-file.ts';
+import { type SyncFiles, systemFiles } from './sync-files.ts';
 
 /**
  * Opens a file in the data directory and unlinks it at once, so that nothing is left when the process ends. If the
  * unlink fails, or the process crashes just before it, the next start at the latest removes the file by its prefix.
  */
-export function openTemporaryFile({ dir, encryptionKey }: DirectoryOptions): TemporaryFile {
+export function openTemporaryFile(
+  { dir, encryptionKey }: DirectoryOptions,
+  files = systemFiles,
+): TemporaryFile {
   // The name is random because several threads open temporary files at the same time.
   const path = join(dir, `tmp-sqlite-${randomUUID()}`);
   const attempt = <T>(what: string, run: () => T): T => {
@@ -21,32 +24,31 @@ export function openTemporaryFile({ dir, encryptionKey }: DirectoryOptions): Tem
       throw diskError(error, `${what} ${path}`);
     }
   };
-  const descriptor = attempt('create', () => fs.openSync(path, 'w+', 0o600));
-  const isRemoved = tryToRemove(path);
+  const descriptor = attempt('create', () => files.open(path, 'create'));
+  const isRemoved = tryToRemove(files, path);
   const file: TemporaryFile = {
     shared: { descriptor },
-    read: (offset, target) =>
-      attempt('read', () => fs.readSync(descriptor, target, 0, target.length, offset)),
+    read: (offset, target) => attempt('read', () => files.read(descriptor, offset, target)),
     write: (offset, bytes) =>
       attempt('write', () => {
         for (let at = 0; at < bytes.length; ) {
-          at += fs.writeSync(descriptor, bytes, at, bytes.length - at, offset + at);
+          at += files.write(descriptor, offset + at, bytes.subarray(at));
         }
       }),
-    truncate: (sizeBytes) => attempt('truncate', () => fs.ftruncateSync(descriptor, sizeBytes)),
-    size: () => attempt('stat', () => fs.fstatSync(descriptor).size),
+    truncate: (sizeBytes) => attempt('truncate', () => files.truncate(descriptor, sizeBytes)),
+    size: () => attempt('stat', () => files.size(descriptor)),
     close: () => {
-      attempt('close', () => fs.closeSync(descriptor));
-      if (!isRemoved) tryToRemove(path);
+      attempt('close', () => files.close(descriptor));
+      if (!isRemoved) tryToRemove(files, path);
     },
   };
   return encryptionKey === undefined ? file : encrypted(file);
 }
 
 /** Returns false if the file stays, as when a virus scanner holds it. */
-function tryToRemove(path: string): boolean {
+function tryToRemove(files: SyncFiles, path: string): boolean {
   try {
-    fs.unlinkSync(path);
+    files.remove(path);
     return true;
   } catch {
     return false;
@@ -57,15 +59,16 @@ const ciphers = new WeakMap<Uint8Array, FileCipher>();
 
 /** Reads whole blocks of a temporary file that another thread has opened. */
 export function readShared(
+  files: SyncFiles,
   { descriptor, secret }: SharedFile,
   offset: number,
   target: Uint8Array,
 ): void {
   try {
-    fs.readSync(descriptor, target, 0, target.length, offset);
+    files.read(descriptor, offset, target);
   } catch (error) {
     if (!isDeno || codeOf(error) !== 'EBADF') throw error;
-    readReopened(descriptor, offset, target);
+    readReopened(files, descriptor, offset, target);
   }
   if (secret === undefined) return;
   const cipher = ciphers.get(secret) ?? new FileCipher(secret, PAGE_SIZE_BYTES);
@@ -77,12 +80,17 @@ export function readShared(
  * Deno lets a thread use only the descriptors that it has opened itself. The new one is not kept, because this thread does
  * not learn when the file is closed, and its number goes to another file.
  */
-function readReopened(descriptor: number, offset: number, target: Uint8Array): void {
-  const own = fs.openSync(`/dev/fd/${descriptor}`, 'r');
+function readReopened(
+  files: SyncFiles,
+  descriptor: number,
+  offset: number,
+  target: Uint8Array,
+): void {
+  const own = files.open(`/dev/fd/${descriptor}`, 'read');
   try {
-    fs.readSync(own, target, 0, target.length, offset);
+    files.read(own, offset, target);
   } finally {
-    fs.closeSync(own);
+    files.close(own);
   }
 }
 

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { codeOf, EnginePair, one, rows } from '../../../../test/support/engine-pair.ts';
-import { DiskError, must, SQLITE, type TemporaryFile } from '../../../common/base/index.ts';
+import { TemporaryDisk } from '../../../../test/support/temporary-disk.ts';
+import { must, SQLITE } from '../../../common/base/index.ts';
 import { LOGGED, ROW_LOG_TABLES, TOMBSTONES_VALID } from '../../../common/sql/index.ts';
 import { oldNames, STORED_NAMES } from '../renames/naming.ts';
 import { undoingStatements } from '../renames/undo-renames.ts';
@@ -244,32 +245,19 @@ test('if an entry cannot be written, the whole transaction is rolled back (E11)'
 });
 
 test('the changed rows of a large statement wait in a temporary file, which may fail', () => {
-  let isFull = false;
-  let written = 0;
-  const temporaryFile = (): TemporaryFile => {
-    const content = Buffer.alloc(8 * 2 ** 20);
-    return {
-      read: (offset, target) => content.copy(target, 0, offset, offset + target.length),
-      write: (offset, bytes) => {
-        if (isFull) throw new DiskError('ENOSPC', 'no space left');
-        content.set(bytes, offset);
-        written += bytes.length;
-      },
-      shared: { descriptor: -1 },
-      size: () => written,
-      truncate: () => undefined,
-      close: () => undefined,
-    };
-  };
-  const pair = logging('create table item(v)', new EnginePair({ temporaryFile }));
+  const disk = new TemporaryDisk();
+  const pair = logging(
+    'create table item(v)',
+    new EnginePair({ temporaryFile: () => disk.file() }),
+  );
   // The rows have all sizes up to one that exceeds the buffer through which they are read back.
   const statement = fill(80, "printf('%.*c', i * 1000, 'x')");
   pair.write(statement);
-  expect(written).toBeGreaterThan(3e6);
+  expect(disk.written).toBeGreaterThan(3e6);
   expect(logged(pair)).toEqual(
     Array.from({ length: 80 }, (_, i) => `item:  -> t${'x'.repeat((i + 1) * 1000)}`),
   );
-  isFull = true;
+  disk.roomBytes = 0;
   expect(codeOf(() => pair.writer.execute(statement))).toBe(SQLITE.FULL);
   expect([one(pair.writer, 'select count(*) from item'), logged(pair)]).toEqual([80, []]);
 });

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { memoryFile } from '../../../../proof/sim/twins/temporary-file.ts';
 import { TestPageFile } from '../../../../test/support/machine/page-file.ts';
 import { content, ReaderWorld, readCut, World } from '../../../../test/support/machine/world.ts';
 import {
@@ -261,7 +260,7 @@ describe('a machine that begins with a page file', () => {
         Object.defineProperty(one.arena, 'mustBlockWriters', { value: false });
         return one;
       };
-      const temporaryFile = seed % 2 === 0 ? memoryFile : undefined;
+      const temporaryFile = seed % 2 === 0 ? pages.temporaryFile : undefined;
       let world = impatient(new World({ readPlace: pages.read, memoryBytes, temporaryFile }));
       let id = 10;
       for (let life = 0; life < 5; life++) {
