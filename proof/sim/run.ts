@@ -4,6 +4,7 @@ import { Violation } from './invariants/violation.ts';
 import { CatchUpRun } from './online/catch-up-run.ts';
 import { OnlineRun } from './online/online-run.ts';
 import { type PlannedFault, planFaults } from './profile/fault-plan.ts';
+import { drawsProduction } from './profile/production-plan.ts';
 import { drawProfile, isFaultless, type Profile, type ProfileName } from './profile/profile.ts';
 import { NO_REDUCTION, type Reduction, reduceProfile } from './profile/reduction.ts';
 import { drawRelayPlan } from './profile/relay-plan.ts';
@@ -116,7 +117,8 @@ export function planSeed(
   const drawn = drawProfile(streamOf(seed, 'profile'), profileName);
   const replicas = drawReplicaPlan(seed, streamOf(seed, 'replicas'));
   const relays = drawRelayPlan(seed, streamOf(seed, 'relay plan'));
-  const profile = { ...drawn, replicas, relays, ...options.profile };
+  const isLikeProduction = drawsProduction(seed, streamOf(seed, 'production'));
+  const profile = { ...drawn, replicas, relays, isLikeProduction, ...options.profile };
   const { faultWeights, faultEveryMs } = profile;
   const random = streamOf(seed, 'faults');
   return { profile, faults: planFaults(random, faultWeights, faultEveryMs, hours * HOUR_MS) };

@@ -17,6 +17,13 @@ describe('fixed seeds', () => {
   });
 });
 
+test.each([1, 2])('large values come back from encrypted disks: seed %d', async (seed) => {
+  const profile = { isLikeProduction: true, only: 'large-values', thinkMs: 100 };
+  const plan = { seed, hours: 0.001, profileName: 'calm', profile } as const;
+  const report = await runSeed({ ...platform, encryptedDisk, ...plan });
+  expect(report.acknowledged).toBeGreaterThan(16);
+});
+
 test('hosts that are reset to old disks return', async () => {
   const report = await runSeed({ ...platform, seed: 1, hours: 0.005, profileName: 'old-disks' });
   expect(report.faults).toBeGreaterThan(1);
@@ -31,6 +38,7 @@ test('a run ends even if a host is killed while others wait for its start', asyn
 const DIFFERENT: readonly [string, Partial<Profile>][] = [
   ['changing members', { churnEveryMs: 1500 }],
   ['five nodes that often lose power', { nodes: 5, faultEveryMs: 800, faultWeights: { power: 1 } }],
+  ["production's settings", { isLikeProduction: true }],
   ['old disks', { oldDisksEveryMs: 500 }],
   [
     'long queues between threads',

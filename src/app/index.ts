@@ -23,6 +23,7 @@ export { checkWithoutCluster } from './files/check-migrations.ts';
 export { importModule } from './files/import-module.ts';
 export { migrationFiles, migrationsFromFolder } from './files/migration-files.ts';
 export { type ColumnOrigin, columnOrigins, DEFINITIONS } from './in-process/column-origins.ts';
+export { HostedNode } from './in-process/hosted-node.ts';
 export { LeasedReader, type SharedReplica } from './in-process/leased-reader.ts';
 export { recordText } from './logging.ts';
 export { RoleManager } from './members/role-manager.ts';
@@ -30,6 +31,7 @@ export { DEFAULT_DIRECTORY, readNodeOptions } from './node-options/declarations.
 export { flagsIn } from './node-options/flags.ts';
 export { lineSink, logFormatOf } from './node-options/log-lines.ts';
 export { inTermsOf } from './node-options/remedies.ts';
+export { storedTokens } from './node-server/stored-tokens.ts';
 export { openConfiguredClient } from './open/configured-client.ts';
 export { startConfiguredNode, takeOverNode } from './open/configured-node.ts';
 export type { LogRecord, NodeOptions, QuorateNode, ReplicaOptions, S3Options } from './options.ts';

@@ -75,6 +75,11 @@ export interface Profile {
   readonly replicas?: ReplicaPlan | undefined;
   /** Links of single clients that fail, and relays that die. Without it, nobody relays. */
   readonly relays?: RelayPlan | undefined;
+  /**
+   * Whether every node has an encrypted disk, more data than memory, and threads that share pages through messages.
+   * Clients then also store large values.
+   */
+  readonly isLikeProduction?: boolean | undefined;
 }
 
 /** Whether the run has no faults at all, so that no client is ever cut off. */

@@ -19,6 +19,7 @@ import { Counter } from './counter.ts';
 import { Elements } from './elements.ts';
 import { Foreign } from './foreign.ts';
 import { Gauges } from './gauges.ts';
+import { LargeValues } from './large-values.ts';
 import { Ledger } from './ledger.ts';
 import { Listeners } from './listeners.ts';
 import { Lists } from './lists.ts';
@@ -44,9 +45,9 @@ export class Mix {
 
   /**
    * `drift`: how much slower or faster than true time the clocks of servers may run. `only`: workloads that share the
-   * time equally.
+   * time equally. `hasLargeValues`: that workload gets a share too.
    */
-  constructor(random: Random, drift: number, only?: readonly string[]) {
+  constructor(random: Random, drift: number, only?: readonly string[], hasLargeValues = false) {
     const [lists, bank] = [new Lists(), new Bank()];
     const [rows, counter, schemas] = [new Rows(this.history), new Counter(), new Schemas()];
     const [foreign, ledger, gauges] = [new Foreign(), new Ledger(), new Gauges()];
@@ -90,6 +91,7 @@ export class Mix {
       // Only in the profiles `concurrent` and `swarm`.
       [new Concurrent([lists, bank], besideConcurrent), [0]],
       [replacements, [0]],
+      [new LargeValues(), hasLargeValues ? [0.2, 0.4] : [0]],
     ];
     this.#drift = drift;
     this.workloads = weighted.map(([workload]) => workload);

@@ -58,6 +58,7 @@ import type { TraceHash } from '../twins/trace-hash.ts';
 import { WorkingClock } from '../twins/working-clock.ts';
 import type { LogFormats } from './log-formats.ts';
 import { CURRENT_CODE, type NodeCode } from './node-code.ts';
+import { ThreadDirectories } from './thread-directories.ts';
 import { type Arrival, watchedServices } from './watched-services.ts';
 
 /** Codes with which a node refuses a damaged directory. */
@@ -79,8 +80,8 @@ export interface Environment {
   readonly slowStatements: () => SlowStatements;
   /** Whether time passes within a statement. */
   readonly hasWorkingClocks: boolean;
-  /** Returns where the node with this address and clock looks tokens up. */
-  readonly tokens: (address: string, clock: Clock) => TokenSource;
+  /** Returns where a node with this address and clock looks tokens up. */
+  readonly tokens: (node: Node, address: string, clock: Clock) => TokenSource;
   /** Returns how the node with this address relays; undefined = it does not. */
   readonly relays: (address: string) => RelayOptions | undefined;
   /** Greatest error of a clock's speed, as a share. */
@@ -90,6 +91,8 @@ export interface Environment {
   readonly diskLatencyMs: { readonly min: number; readonly max: number };
   /** Returns how a node sees its disk, since some disks are encrypted. */
   readonly diskView: (id: NodeId) => DiskView | undefined;
+  /** See `Profile.isLikeProduction`. */
+  readonly isLikeProduction: boolean;
   readonly electionTimeoutMs: (id: NodeId) => number;
   readonly heartbeatMs: number;
   readonly snapshotEntries: number;
@@ -379,7 +382,7 @@ export class SimulatedProcess {
   }
 
   async #assemble(clock: ProcessClock, mode: 'bootstrap' | 'wait' | 'resume'): Promise<Node> {
-    const { module, random, ports, network, hash, formats } = this.#environment;
+    const { module, random, ports, network, hash, formats, isLikeProduction } = this.#environment;
     const isOlder = this.#environment.startsOlder(this.id);
     const released = isOlder ? this.#environment.olderCode : undefined;
     const code = released ?? CURRENT_CODE;
@@ -406,18 +409,21 @@ export class SimulatedProcess {
     // Half of the processes read on the thread of the node, and half have memory for a few pages only.
     const draw = own.uint32();
     const hasShortReader = draw % 2 === 0;
-    const memory = draw % 4 < 2 ? { memoryBytes: 2 ** 17 } : {};
+    const memory = isLikeProduction || draw % 4 < 2 ? { memoryBytes: 2 ** 17 } : {};
     // Some of the latter put the other pages into a temporary file.
-    const spills = draw % 8 < 2;
+    const spills = isLikeProduction || draw % 8 < 2;
     const files = new ProcessFiles(this.disk);
     this.temporaryFiles = new CountedFiles(files);
     const temporaryFile = this.temporaryFiles.create;
+    // In other runs, all threads look into the machine's own directory, as with the option `threads: false`.
+    const threads = isLikeProduction && !released ? new ThreadDirectories(clock, files) : undefined;
     const threadClock = (): Clock =>
       this.#environment.hasWorkingClocks ? new WorkingClock(clock) : clock;
     const { entryPages, transactionBytes } = this.#environment;
     const limits = { entryPages, transactionBytes };
     const machine = new code.Machine({
       port: machineEnd,
+      readers: threads?.ports ?? [],
       arena: new code.SlotArena({ poison: true, ...memory }),
       module,
       clock: threadClock(),
@@ -428,13 +434,13 @@ export class SimulatedProcess {
     });
     // The file for pages stays open for as long as the node runs.
     machine.arena.temporaryFile = spills ? files.temporaryFile : undefined;
-    const { directory } = machine;
+    const directory = threads?.consensus ?? machine.directory;
     const readerThread = new code.Reader({
       port: this.#noticingDryRuns(readerEnd),
       module,
       clock: threadClock(),
       random: own,
-      directory,
+      directory: threads?.reader ?? directory,
       temporaryFile,
       limits: { transactionBytes },
     });
@@ -448,7 +454,9 @@ export class SimulatedProcess {
     const readMemory = new SharedArrayBuffer(SHARED_READ_STATE_BYTES);
     const reads = new SharedReadState(clock, readMemory);
     // Today's programs cannot read the memory of another version. They use the network then.
-    this.published = released ? undefined : { ...published, reads };
+    this.published = released
+      ? undefined
+      : { ...published, directory: () => threads?.application ?? directory, reads };
     this.threads = released ? undefined : { machine, reader: readerThread };
     const grantsLeases = !released && this.#environment.clockSkew <= LEASE_SKEW;
     if (grantsLeases)
@@ -516,7 +524,7 @@ export class SimulatedProcess {
       services: isOlder && !released ? likeOlder(services) : services,
       hash,
       limits: code.LIMITS,
-      tokens: this.#environment.tokens(this.address, clock),
+      tokens: this.#environment.tokens(node, this.address, clock),
       relays: isOlder ? undefined : this.#environment.relays(this.address),
       dqliteReads: this.#environment.dqliteReads,
       logger: log,

@@ -1,8 +1,7 @@
+import { HostedNode } from '../../../src/app/index.ts';
 import type {
   InProcessNode,
   LocalDraft,
-  LocalQuery,
-  LocalResult,
   LocalSnapshot,
   LocalTransaction,
 } from '../../../src/client/index.ts';
@@ -16,15 +15,7 @@ import {
 } from '../../../src/common/base/index.ts';
 import { Latency } from '../../../src/common/metrics/index.ts';
 import type { Grant } from '../../../src/common/wire/index.ts';
-import type { Statement } from '../../../src/core/engine/index.ts';
-import {
-  type Fork,
-  Forks,
-  type ReadEnvironment,
-  type ShortRead,
-  ShortReader,
-} from '../../../src/core/machine/index.ts';
-import { ApplicationReads } from '../../../src/core/node/index.ts';
+import { Forks, type ReadEnvironment } from '../../../src/core/machine/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { around } from '../profile/fault-plan.ts';
 import { ProcessClock, type Scheduler } from '../twins/scheduler.ts';
@@ -55,16 +46,14 @@ export type ProgramHost = Pick<
 /** The program's view of one life of its node. */
 interface Life {
   readonly published: ReadEnvironment;
-  readonly confirmations: ApplicationReads;
-  readonly reader: ShortReader;
-  readonly forks: Forks;
+  readonly hosted: HostedNode;
   readonly formats: LogFormats;
   /** Whether a transaction has ended that may have kept its turn. Turns of an earlier life are gone. */
   mayResume: boolean;
 }
 
 /**
- * The node in the process of a program, like `HostedNode` (module `app`), with pauses in which the program is frozen.
+ * The node in the process of a program, with a `HostedNode` for each of its lives, and with pauses in which the program is frozen.
  * After the node has died, the program continues with the next one, and whatever it does with pages of the dead one
  * must have no effect.
  */
@@ -119,7 +108,7 @@ export class HostingProgram implements InProcessNode {
       return;
     }
     const committed = this.#world.invariants.highestCommitted;
-    life.confirmations.confirm(question, (index) => {
+    life.hosted.confirm(question, (index) => {
       if (question === 'linearizable' && index !== undefined && index < committed) {
         const text = `a read on ${this.id} is confirmed at ${index}, but ${committed} was committed`;
         this.#world.failed(new Violation('READ', text));
@@ -129,7 +118,7 @@ export class HostingProgram implements InProcessNode {
     });
   }
 
-  #ask(question: Question, done: (index: LogIndex | undefined) => void): void {
+  #ask(question: Question, done: Confirmed): void {
     this.clock.after(HOP_MS, () => {
       const { node } = this.#member;
       if (node === undefined) done(undefined);
@@ -142,26 +131,10 @@ export class HostingProgram implements InProcessNode {
     const { published } = this.#member;
     if (published === undefined) return undefined;
     if (this.#life?.published !== published) {
-      const forks = Forks.forTransactions(published, {
-        budget: { progress: 8, pages: new Threshold(this.#pages) },
-      });
-      // Time stands still during a read here, so some programs get the small budget of the consensus thread instead.
-      const reader = new ShortReader(
-        this.#pages === 4 ? Forks.short(published) : Forks.forReads(published),
-      );
-      this.#life?.confirmations.close();
-      const confirmations = new ApplicationReads({
-        shared: published.reads,
-        network: this.#world.network,
-        clock: this.clock,
-        applied: () => this.applied,
-        ask: (question, done) => this.#ask(question, done),
-      });
+      this.#life?.hosted.close();
       this.#life = {
         published,
-        confirmations,
-        reader,
-        forks,
+        hosted: this.#host(published),
         formats: this.#member.formats,
         mayResume: false,
       };
@@ -169,45 +142,58 @@ export class HostingProgram implements InProcessNode {
     return this.#life;
   }
 
-  read(
-    database: string,
-    declaration: string,
-    query: LocalQuery,
-  ): ShortRead<LocalResult> | undefined {
-    if (this.#member.node === undefined) return undefined;
-    const take = (statement: Statement): LocalResult => takeValues(statement, query);
-    return this.#current?.reader.read(database, declaration, query.sql, take);
+  /** Time stands still during a statement here, so the limits count operations and pages instead. */
+  #host(published: NonNullable<ProgramHost['published']>): HostedNode {
+    const read = () => ({
+      applied: this.applied,
+      state: this.#member.node?.freshness().state ?? 'attached',
+    });
+    const options = {
+      ...published,
+      network: this.#world.network,
+      clock: this.clock,
+      freshness: { reads: published.reads, read },
+      ask: (question: Question, done: Confirmed) => this.#ask(question, done),
+    };
+    const budget = { progress: 8, pages: new Threshold(this.#pages) };
+    return new HostedNode(this.id, this.address, options, {
+      transactions: Forks.forTransactions(published, { budget }),
+      reads: this.#pages === 4 ? Forks.short(published) : Forks.forReads(published),
+      defer: (run) => run(),
+    });
+  }
+
+  /** Undefined = the node is down. */
+  get #running(): HostedNode | undefined {
+    return this.#member.node && this.#current?.hosted;
+  }
+
+  read(...query: Parameters<InProcessNode['read']>): ReturnType<InProcessNode['read']> {
+    return this.#running?.read(...query);
   }
 
   readLeased(
-    database: string,
-    declaration: string,
-    query: LocalQuery,
+    ...query: Parameters<InProcessNode['readLeased']>
   ): ReturnType<InProcessNode['readLeased']> {
-    const life = this.#member.node && this.#current;
-    return life?.confirmations.leased(database, () => this.read(database, declaration, query));
+    return this.#running?.readLeased(...query);
   }
 
   snapshot(database: string, declaration: string): LocalSnapshot | undefined {
-    return this.#member.node && this.#current?.reader.snapshot(database, declaration, takeValues);
+    return this.#running?.snapshot(database, declaration);
   }
 
   draft(database: string, declaration: string): LocalDraft | undefined {
-    const drafts = this.#member.node && this.#current?.forks.drafts;
-    return drafts?.isFull === false ? drafts.open(database, declaration) : undefined;
+    return this.#running?.draft(database, declaration);
   }
 
   begin(database: string, grant: Grant): LocalTransaction | undefined {
     const life = this.#current;
-    const fork = life?.forks.write(database, grant);
-    return life && fork && new HostedTransaction(fork, life);
+    return life && watched(life.hosted.begin(database, grant), life);
   }
 
   resume(database: string, grant: Grant): LocalTransaction | undefined {
     const life = this.#current;
-    if (life?.mayResume !== true) return undefined;
-    const fork = life.forks.resume(database, grant);
-    return fork && new HostedTransaction(fork, life);
+    return life?.mayResume ? watched(life.hosted.resume(database, grant), life) : undefined;
   }
 
   catchUp(...[{ term, voters }, index, done]: Parameters<InProcessNode['catchUp']>): void {
@@ -216,65 +202,31 @@ export class HostingProgram implements InProcessNode {
 
   follow(database: string, grant: Grant, index: LogIndex): LocalTransaction | undefined {
     const life = this.#current;
-    const fork = life?.forks.follow(database, grant, index);
-    return life && fork && new HostedTransaction(fork, life);
+    return life && watched(life.hosted.follow(database, grant, index), life);
   }
 }
 
+type Confirmed = (index: LogIndex | undefined) => void;
 type Question = Parameters<NonNullable<SimulatedProcess['node']>['confirm']>[0];
 
-class HostedTransaction implements LocalTransaction {
-  readonly #fork: Fork;
-  readonly #life: Life;
-
-  constructor(fork: Fork, life: Life) {
-    this.#fork = fork;
-    this.#life = life;
-  }
-
-  leave(drops?: boolean): ReturnType<Fork['leave']> {
-    const collected = this.#fork.leave(drops);
-    if (collected?.changes.command === undefined) return collected;
-    const command = this.#life.formats.sometimesWrong(collected.changes.command);
-    return { ...collected, changes: { ...collected.changes, command } };
-  }
-
-  run(query: LocalQuery): ReturnType<LocalTransaction['run']> {
-    const answer = this.#fork.run(query.sql, 'extension', (each) => takeValues(each, query));
-    return typeof answer === 'string' ? undefined : answer;
-  }
-
-  beginNext(): void {
-    this.#fork.beginNext();
-  }
-
-  renew(grant: Grant): void {
-    this.#fork.renew(grant);
-  }
-
-  end(isAccepted: boolean): void {
-    this.#life.mayResume = true;
-    this.#fork.end(isAccepted);
-  }
-
-  keepWriteLock(): boolean {
-    return this.#fork.keepWriteLock();
-  }
-}
-
-function takeValues(statement: Statement, { parameters, rowsMax }: LocalQuery): LocalResult {
-  if (parameters.kind === 'positional') {
-    for (const [i, value] of parameters.values.entries()) statement.bind(i + 1, value);
-  } else {
-    for (const [name, value] of parameters.values) {
-      statement.bind(statement.parameterNames.indexOf(name) + 1, value);
+/** Notes the end of a transaction in its life, and plants the wrong deltas that the run has drawn. */
+function watched(
+  transaction: LocalTransaction | undefined,
+  life: Life,
+): LocalTransaction | undefined {
+  return (
+    transaction && {
+      ...transaction,
+      leave: (drops) => {
+        const collected = transaction.leave(drops);
+        if (collected?.changes.command === undefined) return collected;
+        const command = life.formats.sometimesWrong(collected.changes.command);
+        return { ...collected, changes: { ...collected.changes, command } };
+      },
+      end: (isAccepted) => {
+        life.mayResume = true;
+        transaction.end(isAccepted);
+      },
     }
-  }
-  const rows: LocalResult['rows'] = [];
-  let more = rowsMax > 0 && statement.step();
-  const { names, types } = statement.columns;
-  for (; more; more = rows.length < rowsMax && statement.step()) {
-    rows.push(names.map((_, column) => statement.value(column)));
-  }
-  return { columns: names, columnTypes: types, rows };
+  );
 }

@@ -1,6 +1,6 @@
+import { storedTokens } from '../../../src/app/index.ts';
 import { type Client, createClient, type DatabaseDigest } from '../../../src/client/index.ts';
 import {
-  type Clock,
   type HashFactory,
   hangUp,
   LIMITS,
@@ -13,7 +13,6 @@ import {
   utf8,
 } from '../../../src/common/base/index.ts';
 import { crc32 } from '../../../src/common/wire/index.ts';
-import type { TokenSource } from '../../../src/core/server/index.ts';
 import { SchemaWitness } from '../checkers/index.ts';
 import { Invariants, Violation } from '../invariants/invariants.ts';
 import { isPatient, type Profile } from '../profile/profile.ts';
@@ -124,11 +123,12 @@ export class World {
     this.#seed = seed;
     this.random = this.stream('world');
     this.profile = profile;
-    const { only } = profile;
+    const { only, isLikeProduction = false } = profile;
     this.mix = new Mix(
       this.stream('workloads'),
       profile.clockSkew,
       only === undefined ? profile.swarm?.workloads : [only],
+      isLikeProduction,
     );
     const { scheduler, invariants, trace } = this;
     this.network = new SimulatedNetwork(scheduler, this.stream('network'), profile.network, trace);
@@ -153,7 +153,10 @@ export class World {
       ports: profile.ports,
       slowStatements: () => this.slowStatements,
       hasWorkingClocks: profile.swarm !== undefined || profile.outrunsMigration === true,
-      tokens: (address: string, clock: Clock) => this.#tokens(address, clock),
+      tokens: (node, address, clock) => {
+        const [network, random] = [this.network.at(address), this.stream(`tokens at ${address}`)];
+        return storedTokens({ node, network, random, clock }, this.fleet.addresses);
+      },
       relays: (address: string) =>
         profile.relays && {
           network: this.relayFaults.networkOf(address),
@@ -165,8 +168,9 @@ export class World {
       diskLatencyMs: profile.diskLatencyMs,
       diskView: (id: NodeId) => {
         const draw = this.stream(`encryption of ${id}`).uint32();
-        return draw % 4 === 0 ? platform.encryptedDisk?.(draw) : undefined;
+        return isLikeProduction || draw % 4 === 0 ? platform.encryptedDisk?.(draw) : undefined;
       },
+      isLikeProduction,
       electionTimeoutMs: (id: NodeId) =>
         profile.electionTimeoutMs * (isPatient(id) ? profile.patience : 1),
       heartbeatMs: profile.heartbeatMs,
@@ -199,21 +203,6 @@ export class World {
     this.admin = this.client('admin');
     this.churn = new Churn(this);
     this.participants = only === 'upgrades' ? this.#participants() : undefined;
-  }
-
-  /** A node asks the cluster for tokens with a client of its own. */
-  #tokens(address: string, clock: Clock): TokenSource {
-    let client: Client | undefined;
-    const store = (): Client['cluster']['tokens'] => {
-      const [network, random] = [this.network.at(address), this.stream(`tokens at ${address}`)];
-      client ??= createClient({ network, clock, random, servers: this.fleet.addresses });
-      return client.cluster.tokens;
-    };
-    return {
-      find: (text) => store().find(text),
-      revokedAmong: (texts) => store().revokedAmong(texts),
-      revokedOnReplica: (texts) => store().revokedOnReplica(texts, address),
-    };
   }
 
   #participants(): ParticipantHost {
