@@ -20,6 +20,8 @@ export function mayCampaign(raft: RaftState): boolean {
 
 export function onElectionTimeout(raft: RaftState): void {
   raft.randomizeElectionTimer();
+  // The first node of a new cluster waits only for its disk to store the first entry, so it looks again soon.
+  if (raft.isOnlyVoter && raft.durability.stored === 0) raft.shortenElectionTimeout();
   // A node whose disk has not stored its last candidacy would collect votes again and again, but could never lead.
   if (raft.vote === raft.id && !raft.durability.metadataDurable && !raft.isOnlyVoter) return;
   // A candidate votes for itself, which a lease from before the restart may forbid.

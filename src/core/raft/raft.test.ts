@@ -18,7 +18,12 @@ import { Raft } from './raft.ts';
 
 const random = { uint32: () => 2 ** 31, float: () => 0.5 };
 
-function newRaft(entries: readonly Entry[], term = 1, committed?: LogIndex): Raft {
+function newRaft(
+  entries: readonly Entry[],
+  term = 1,
+  committed?: LogIndex,
+  electionTimeoutMs = 1000,
+): Raft {
   return new Raft({
     id: 1n,
     address: 'n1',
@@ -29,7 +34,7 @@ function newRaft(entries: readonly Entry[], term = 1, committed?: LogIndex): Raf
     entries,
     committed,
     quarantined: false,
-    electionTimeoutMs: 1000,
+    electionTimeoutMs,
     heartbeatMs: 100,
     leaseMs: 900,
     tailBytes: 1 << 20,
@@ -112,6 +117,17 @@ test('a node without a log gives no vote, because it has lost acknowledged entri
     const [answer] = [...output.send, ...output.sendAfter];
     expect(answer.message).toMatchObject({ type: 'request-vote-result', granted: false });
   }
+});
+
+test('a new cluster gets its leader soon after a slow disk has stored the first entry', () => {
+  const raft = newRaft([], 0, undefined, 20_000);
+  const { ticket, nextTick } = raft.step({ kind: 'bootstrap', now: 0 });
+  raft.step({ kind: 'tick', now: nextTick });
+  expect(raft.role).toBe('follower');
+  const stored = raft.step({ kind: 'persisted', ticket, now: nextTick });
+  expect(stored.nextTick).toBeLessThanOrEqual(2 * nextTick);
+  raft.step({ kind: 'tick', now: stored.nextTick });
+  expect(raft.role).toBe('candidate');
 });
 
 test('a log with a term above the stored term is refused at the start', () => {
