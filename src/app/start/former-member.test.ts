@@ -14,6 +14,8 @@ interface View {
   at: bigint | 'CONNECTION_LOST' | 'NOT_SUPPORTED';
   /** The former member's state according to the leader; an error code if it cannot be asked. */
   state: string;
+  /** How long ago the leader last heard from that member. */
+  roundTripAgeMs?: number;
 }
 
 /** An error where the text is a code. */
@@ -32,7 +34,8 @@ class Scene {
     const status = async (address: string): Promise<Partial<NodeStatusReport>> => {
       if (address !== LEADER) return { id: BigInt(await answer(this.view.at)) };
       const state = await answer(this.view.state);
-      return { role: 'leader', followers: [{ id: 2n, match: logIndex(5), state, lag: 0 }] };
+      const health = { roundTripAgeMs: this.view.roundTripAgeMs, diskWaitMs: 0, limitMs: 60_000 };
+      return { role: 'leader', followers: [{ id: 2n, match: logIndex(5), state, lag: 0, health }] };
     };
     const cluster = {
       leader: () => Promise.resolve({ id: 1n, address: LEADER, role: 'voter' } as const),
@@ -71,6 +74,16 @@ describe('a member with the address of a joining node', () => {
     expect(await scene.outcome(6_000)).toBe('gone');
   });
 
+  test('is not alive just because a long election timeout has not passed since its last answer', async () => {
+    const scene = new Scene({ at: 9n, state: 'probe' });
+    for (let ms = 0; ms < 20_000; ms += 1_250) {
+      scene.view.roundTripAgeMs = ms;
+      expect(await scene.outcome(1_000)).toBe('waits');
+    }
+    scene.view.state = 'silent';
+    expect(await scene.outcome(6_000)).toBe('gone');
+  });
+
   test('lives if another node answers at the address', async () => {
     expect(await new Scene({ at: 2n, state: 'silent' }).outcome(6_000)).toBe('refused');
     expect(await new Scene({ at: 'NOT_SUPPORTED', state: 'silent' }).outcome(6_000)).toBe(
@@ -80,6 +93,8 @@ describe('a member with the address of a joining node', () => {
 
   test('is alive if the leader has contact with it, even if the joining node answers at the address', async () => {
     expect(await new Scene({ at: 9n, state: 'probe' }).outcome(6_000)).toBe('refused');
+    const heard = new Scene({ at: 9n, state: 'probe', roundTripAgeMs: 100 });
+    expect(await heard.outcome(6_000)).toBe('refused');
   });
 
   test('never counts as gone if the leader hears from it now and then', async () => {

@@ -13,6 +13,12 @@ const ASK_MS = 2_000;
 /** The cluster will never accept this node. */
 export class JoinRefused extends QuorateError {}
 
+/**
+ * The leader's contact with a member. A leader calls a member silent only after an election timeout, which may be longer
+ * than `CONFIRM_MS`. Until then the contact is 'overdue', and shows neither that the member lives nor that it is gone.
+ */
+type Contact = 'recent' | 'overdue' | 'none' | 'no-leader';
+
 /** Whether the member that had this node's address still lives. */
 interface Finding {
   readonly evidence: 'alive' | 'gone' | 'unclear';
@@ -67,25 +73,31 @@ export class FormerMember {
     }
     const answering = there.kind === 'state' ? `node ${there.state.id}` : 'another node';
     if (answering !== `node ${this.#own.id}`) return alive(`${answering} answers there`);
-    const heard = member.role !== 'spare' && (await this.#hasLeaderContact(member.id));
-    if (heard === undefined)
+    const contact = member.role === 'spare' ? 'none' : await this.#leaderContact(member.id);
+    if (contact === 'no-leader')
       return {
         evidence: 'unclear',
         text: 'there is no leader that could tell whether that member is still running',
       };
-    if (heard) return alive('the leader is still in contact with that member');
+    if (contact === 'overdue')
+      return {
+        evidence: 'unclear',
+        text: 'the leader waits for an answer from that member until its election timeout has passed',
+      };
+    if (contact === 'recent') return alive('the leader is still in contact with that member');
     const text = `the leader cannot reach that member; this node takes over once the member has been unreachable for ${CONFIRM_MS / 1_000} s`;
     return { evidence: 'gone', text };
   }
 
-  /** Whether the leader has contact with the member; undefined = there is no leader at the moment. */
-  async #hasLeaderContact(id: NodeId): Promise<boolean | undefined> {
+  async #leaderContact(id: NodeId): Promise<Contact> {
     const leader = await this.#cluster.leader({ timeoutMs: ASK_MS }).catch(() => undefined);
     const answer = leader && (await askNode(this.#cluster, leader.address));
     // A C dqlite leader does not report its followers, so it must suffice that this node answers at the address.
-    if (answer?.kind === 'c') return false;
-    if (answer?.kind !== 'state' || answer.state.role !== 'leader') return undefined;
-    return answer.state.followers.some((other) => other.id === id && other.state !== 'silent');
+    if (answer?.kind === 'c') return 'none';
+    if (answer?.kind !== 'state' || answer.state.role !== 'leader') return 'no-leader';
+    const follower = answer.state.followers.find((other) => other.id === id);
+    if (follower === undefined || follower.state === 'silent') return 'none';
+    return (follower.health?.roundTripAgeMs ?? 0) < CONFIRM_MS ? 'recent' : 'overdue';
   }
 }
 
