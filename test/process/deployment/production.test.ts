@@ -1,8 +1,11 @@
 import { execFile, execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import * as fs from 'node:fs';
+import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { get } from 'node:https';
 import { join } from 'node:path';
 import process from 'node:process';
+import { text as textOf } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -10,7 +13,10 @@ import { freePort } from '../../support/processes/processes.ts';
 import { Program, quorate } from '../../support/processes/program.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
 
-/* Follows docs/operate/production.md with three processes. Only host names, ports and paths are replaced. */
+/*
+ * Follows docs/operate/production.md with three processes. Only host names, ports and paths are replaced, and the
+ * nodes get the memory of a small host, so that the notes outgrow it.
+ */
 
 const pathOf = (path: string) => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 const EXAMPLE = pathOf('examples/production');
@@ -21,12 +27,18 @@ const COMMANDS = PAGE.replaceAll('\\\n', '').split('\n');
 const CLUSTER = /^CLUSTER='(.*)'$/m.exec(PAGE)?.[1] ?? '';
 const UNIT = fs.readFileSync(join(EXAMPLE, 'notes.service'), 'utf8');
 const PATIENT = { timeout: 120_000, interval: 500 };
+const MEMORY_BYTES = 32 * 2 ** 20;
 
 const root = directoryForFile('production');
 const [secrets, release, backups] = ['secrets', 'release', 'backups'].map((name) =>
   join(root, name),
 );
 const hosts: Host[] = [];
+
+interface Note {
+  readonly id: string;
+  readonly text: string;
+}
 
 class Host {
   readonly state = fs.mkdtempSync(join(root, 'state-'));
@@ -54,7 +66,11 @@ class Host {
   start(): void {
     const lines = [...UNIT.matchAll(/^Environment=(.*)$/gm)].map(([, line]) => this.local(line));
     const pairs = lines.flatMap((line) => line.split(' ')).map((pair) => pair.split('='));
-    const env = { ...Object.fromEntries(pairs), QUORATE_BACKUP_TO: backups };
+    const env = {
+      ...Object.fromEntries(pairs),
+      QUORATE_BACKUP_TO: backups,
+      QUORATE_MEMORY: String(MEMORY_BYTES),
+    };
     const command = [process.execPath, join(EXAMPLE, 'service.mjs')];
     this.program = new Program(command, { cwd: release, env });
   }
@@ -65,12 +81,23 @@ class Host {
       ?.status;
   }
 
-  checkNode(path: string): Promise<number | undefined> {
-    const options = { ca: fs.readFileSync(join(secrets, 'cluster.crt')), servername: this.name };
-    return new Promise((resolve) => {
-      get(`https://127.0.0.1:${this.ports[8080]}${path}`, options, (response) =>
-        resolve(response.resume().statusCode),
-      ).on('error', () => resolve(undefined));
+  /** Like `check`, for a route of the node's HTTPS port. */
+  async checkNode(path: string): Promise<number | undefined> {
+    return (await this.#getFromNode(path).catch(() => undefined))?.resume().statusCode;
+  }
+
+  /** Returns the number of pages that the node has read from its disk. */
+  async pagesRead(): Promise<number> {
+    const token = fs.readFileSync(join(secrets, 'admin.token'), 'utf8').trim();
+    const response = await this.#getFromNode('/metrics', { authorization: `Bearer ${token}` });
+    return Number(/^quorate_pages_read_total (\d+)$/m.exec(await textOf(response))?.[1]);
+  }
+
+  #getFromNode(path: string, headers: OutgoingHttpHeaders = {}): Promise<IncomingMessage> {
+    const ca = fs.readFileSync(join(secrets, 'cluster.crt'));
+    const options = { ca, servername: this.name, headers };
+    return new Promise((resolve, reject) => {
+      get(`https://127.0.0.1:${this.ports[8080]}${path}`, options, resolve).on('error', reject);
     });
   }
 
@@ -112,22 +139,40 @@ async function deploymentLoop(host: Host): Promise<void> {
   await promisify(execFile)('sh', ['-c', `${alias}; ${loop}`], { env, timeout: PATIENT.timeout });
 }
 
-let written = 0;
+/** The notes that were acknowledged. The service lists at most 100. */
+const written: Note[] = [];
 
 /** Writes a note as a client should: after a 503 or a lost connection, it tries the next instance. */
-async function write(): Promise<void> {
-  const id = `note-${written}`;
-  for (let i = written; ; i++) {
+async function write(length = 10_001): Promise<void> {
+  const id = `note-${written.length}`;
+  const text = createHash('shake256', { outputLength: length })
+    .update(id)
+    .digest('base64')
+    .slice(0, length);
+  for (let i = written.length; ; i++) {
     const response = await hosts[i % 3]
-      .notes(id, { method: 'PUT', body: id })
+      .notes(id, { method: 'PUT', body: text })
       .catch(() => undefined);
     if (response?.status === 204) break;
     expect([503, undefined]).toContain(response?.status);
   }
-  written++;
+  written.push({ id, text });
 }
 
-const countOn = async (host: Host) => ((await (await host.notes()).json()) as unknown[]).length;
+async function writeThree(): Promise<void> {
+  for (let i = 0; i < 3; i++) await write();
+}
+
+/** Checks that an instance lists exactly the notes that were written. */
+async function expectAllNotesOn(host: Host): Promise<void> {
+  const response = await host.notes();
+  expect(response.status, host.program.output).toBe(200);
+  const listed = (await response.json()) as Note[];
+  expect(listed.map(({ id }) => id)).toEqual(written.map(({ id }) => id));
+  // Only ids are shown, because a text has up to a megabyte.
+  const wrong = listed.filter(({ text }, i) => text !== written[i].text);
+  expect(wrong.map(({ id }) => id)).toEqual([]);
+}
 
 /** Adds a migration to the release, as drizzle-kit would. */
 function addMigration(tag: string, sql: string): void {
@@ -171,21 +216,26 @@ test('an instance waits for the others and can be stopped meanwhile; three form 
   for (const host of hosts) host.start();
   await untilHealthy();
   expect(await status()).toMatch(/( key \w{16}.*){3}/s);
-  for (let i = 0; i < 3; i++) await write();
-  expect(await countOn(hosts[2])).toBe(3);
+  await writeThree();
+  await expectAllNotesOn(hosts[2]);
 });
 
-test('a release with a migration is rolled out while clients write', async () => {
+test('a release with a migration is rolled out while clients write, with more data than memory', async () => {
+  // The lengths leave every remainder, so SQLite reads the pages of these values into buffers of every alignment.
+  for (let length = 4_099; length < 1_100_000; length += 15_013) await write(length);
+  const bytes = written.reduce((sum, { text }) => sum + text.length, 0);
+  expect(bytes).toBeGreaterThan(MEMORY_BYTES);
   addMigration('0001_author', 'ALTER TABLE `note` ADD `author` text;');
   expect(await run('quorate migrate check $CLUSTER')).toMatchObject({ code: 0 });
   for (const host of hosts) {
-    const [stopped] = await Promise.all([host.program.stop(), write().then(write).then(write)]);
+    const [stopped] = await Promise.all([host.program.stop(), writeThree()]);
     expect(stopped.code).toBe(0);
     host.start();
     await deploymentLoop(host);
+    await expectAllNotesOn(host);
+    await expect.poll(() => host.pagesRead(), PATIENT).toBeGreaterThan(0);
   }
   await untilHealthy();
-  expect(await countOn(hosts[0])).toBe(written);
   expect(await run('quorate migrate check $CLUSTER')).toMatchObject({
     code: 0,
     stdout: expect.not.stringContaining('0001_author'),
@@ -207,7 +257,7 @@ test('a migration that breaks the old release is applied when the last host is r
   expect(await status()).toMatch(/^NOT OK/);
   await deploy(hosts[2]);
   await untilHealthy();
-  expect(await countOn(hosts[0])).toBe(written);
+  await expectAllNotesOn(hosts[0]);
 });
 
 test('a restore is rehearsed, and the cluster is restored after all disks are lost', async () => {
@@ -216,7 +266,7 @@ test('a restore is rehearsed, and the cluster is restored after all disks are lo
     Date.parse(/archived up to (\S+Z)/.exec(await status())?.[1] ?? '');
   await expect.poll(archivedTo, PATIENT).toBeGreaterThan(writtenAt);
   expect(await run('quorate restore $CLUSTER')).toMatchObject({ code: 0 });
-  expect((await run('quorate shell')).stdout).toMatch(new RegExp(`\\b${written}\\b`));
+  expect((await run('quorate shell')).stdout).toMatch(new RegExp(`\\b${written.length}\\b`));
   expect(await run('quorate delete')).toMatchObject({ code: 0 });
   await Program.killAll();
   for (const { state } of hosts) fs.rmSync(join(state, 'data'), { recursive: true });
@@ -224,5 +274,5 @@ test('a restore is rehearsed, and the cluster is restored after all disks are lo
   for (const host of hosts) host.start();
   await untilHealthy();
   await write();
-  expect(await countOn(hosts[1])).toBe(written);
+  await expectAllNotesOn(hosts[1]);
 });
