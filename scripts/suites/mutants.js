@@ -20,13 +20,18 @@ const SILENT_MS = 180_000;
 /** Tests in proof/ and test/ are named from the root, all others from src/. */
 const testFile = (file) => (/^(proof|test)\//.test(file) ? file : `src/${file}`);
 
+/** Returns all tests that a mutant names. */
+function testsOf({ directed, fallback, also = [] }) {
+  return [directed, fallback, ...also].filter((each) => each !== undefined);
+}
+
 /** Throws if a mutant names a test that its file does not contain. Tests of transcripts get their names from files. */
-function checkTestNames({ name, directed, fallback }) {
-  for (const [file, test] of [directed, fallback].filter((each) => each !== undefined)) {
+function checkTestNames(mutant) {
+  for (const [file, test] of testsOf(mutant)) {
     const text = readFileSync(join(ROOT, testFile(file)), 'utf8');
     if (!test.endsWith('.txt') && !new RegExp(test).test(text)) {
       throw new Error(
-        `mutant ${name}: ${file} has no test "${test}"; name it in scripts/suites/mutants`,
+        `mutant ${mutant.name}: ${file} has no test "${test}"; name it in scripts/suites/mutants`,
       );
     }
   }
@@ -74,11 +79,11 @@ for (const signal of ['SIGINT', 'SIGTERM']) {
 }
 
 /** Runs a program in `cwd` and passes each printed line to `line`. Resolves to its exit code; 'silent' if it hangs. */
-function run(program, args, cwd, line) {
+function run(program, args, cwd, line, env = {}) {
   return new Promise((resolve) => {
     const child = spawn(program, args, {
       cwd,
-      env: { ...process.env, NO_COLOR: '1' },
+      env: { ...process.env, NO_COLOR: '1', ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     children.add(child);
@@ -142,10 +147,18 @@ async function directed(copy, [file, test]) {
     '--bail=1',
     '--testTimeout=600000',
   ];
+  const env = {};
+  if (file.startsWith('test/process/')) {
+    copy.build();
+    args.push('--config', 'test/interop/vitest.config.ts');
+    // All seeds of such a test would take so long that it seems to hang.
+    env.FULL_RUN = '0';
+  }
   let outcome = '';
-  await run(vitest, args, copy.folder, (text) => {
+  const readLine = (text) => {
     outcome = /^\s*Tests\s+.*?\d+ (failed|passed)/.exec(text)?.[1] ?? outcome;
-  });
+  };
+  await run(vitest, args, copy.folder, readLine, env);
   if (outcome === '') throw new Error(`no test ran: "${test}" in ${file}`);
   return outcome === 'failed';
 }
@@ -173,6 +186,11 @@ async function judge(mutant, copy) {
         row.caught = true;
         row.by = `no seed; test "${mutant.fallback[1]}"`;
       }
+    }
+    for (const test of mutant.also ?? []) {
+      const fails = await directed(copy, test);
+      row.caught &&= fails;
+      row.by += `; ${fails ? 'also' : 'NOT CAUGHT by'} test "${test[1]}"`;
     }
   } catch (error) {
     row.by = error instanceof Error ? error.message : String(error);
@@ -219,7 +237,7 @@ async function control(rows, copy) {
       `unchanged: ${results.length} seeds of ${profiles} run, ${failures} failures so far`,
     );
   }
-  const named = chosen.flatMap((mutant) => [mutant.directed, mutant.fallback].filter(Boolean));
+  const named = chosen.flatMap(testsOf);
   for (const file of new Set(named.map(([each]) => each))) {
     const tests = new Set(named.filter(([each]) => each === file).map(([, test]) => test));
     const pattern = [...tests].join('|');

@@ -12,8 +12,11 @@ const COPIED = [
   'test',
   'testdata',
   'docs',
+  'scripts/build',
+  'NOTICE',
   'package.json',
   'tsconfig.json',
+  'tsconfig.build.json',
   'tsconfig.proof.json',
   'vitest.config.ts',
 ];
@@ -36,7 +39,7 @@ export class ProjectCopy {
   }
 
   /**
-   * Removes the previous mutant from the sources, and applies this one. Tests need no more, because they load the sources.
+   * Removes the previous mutant from the sources, and applies this one. Most tests need no more, because they load the sources.
    * @param {import('./catalogue.js').Mutant | undefined} mutant
    */
   apply(mutant) {
@@ -62,6 +65,12 @@ export class ProjectCopy {
     const result = spawnSync(process.execPath, args, { cwd: this.folder, encoding: 'utf8' });
     if (result.status !== 0) throw new Error(`does not compile: ${result.stdout}${result.stderr}`);
     this.#stale = new Set();
+  }
+
+  /** Builds the package into `dist`, from where the tests with real processes run it. */
+  build() {
+    const result = spawnSync('npm', ['run', 'build'], { cwd: this.folder, encoding: 'utf8' });
+    if (result.status !== 0) throw new Error(`does not build: ${result.stdout}${result.stderr}`);
   }
 
   #write(file, text) {

@@ -30,6 +30,7 @@ import { transactions } from './transactions.js';
  * @property {readonly string[]} [profiles] the profiles of the simulator that its seeds take in turn; default: PROFILES
  * @property {[file: string, test: string]} [directed] file below src/ or the root, and a directed test in it that must fail, for what no random seed reaches
  * @property {[file: string, test: string]} [fallback] a directed test that must fail when no seed does, for what is rare
+ * @property {[file: string, test: string][]} [also] tests of other suites that must each fail as well
  */
 
 /** Default profiles of a mutant. */

@@ -161,4 +161,18 @@ export const pages = [
       'is rolled back when its last entry was never appended, whatever is committed of it',
     ],
   },
+  {
+    name: 'decrypts-only-into-aligned-buffers',
+    rule: 'P1',
+    patches: [
+      [
+        'common/platform/encryption/file-cipher.ts',
+        'if (isUnwritten(unit, block))',
+        'if (new Uint32Array(unit.buffer, unit.byteOffset + block, 4).every((word) => word === 0))',
+      ],
+    ],
+    // It takes encryption, a cold page and a value larger than a page at once, which each of these suites must combine.
+    directed: ['proof/sim/seeds.long.test.ts', 'large values come back from encrypted disks'],
+    also: [['test/process/mirror/mirror.test.ts', 'a cluster answers as its mirror does']],
+  },
 ];
