@@ -68,6 +68,8 @@ const REPLAY_MS = 5_000;
 
 /** All connections between processes. A host is the address of a process; clients have hosts of their own. */
 export class SimulatedNetwork {
+  /** Until when a host may believe in a connection to one that has lost power. */
+  halfOpenUntilMs = 0;
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly trace: TraceHash;
@@ -212,7 +214,10 @@ export class SimulatedNetwork {
       link.silence(host);
       if (!link.hosts.includes(host)) continue;
       if (notice) link.break('the other process died');
-      else this.scheduler.after(HALF_OPEN_MS, () => link.break('no sign of life'));
+      else {
+        this.halfOpenUntilMs = this.scheduler.now() + HALF_OPEN_MS;
+        this.scheduler.after(HALF_OPEN_MS, () => link.break('no sign of life'));
+      }
     }
   }
 

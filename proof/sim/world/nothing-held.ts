@@ -18,7 +18,9 @@ type Held = Readonly<Record<string, number>>;
  * connections to clean up. If one may have been cut off (`mayLoseTickets`), only its time limit ends a ticket.
  */
 export async function checkNothingIsHeld(world: World, mayLoseTickets: boolean): Promise<void> {
-  await untilNone(world, SETTLE_MS, heldBy);
+  // A node keeps the sessions of a relay that has lost power until their connections end.
+  const halfOpenMs = world.network.halfOpenUntilMs - world.scheduler.now();
+  await untilNone(world, Math.max(SETTLE_MS, halfOpenMs + LOOK_MS), heldBy);
   const ticketsMs = mayLoseTickets ? 2 * LIMITS.transactionTotalMs : SETTLE_MS;
   await untilNone(world, ticketsMs, ({ threads }) => ({
     tickets: threads?.machine.tickets.size ?? 0,
