@@ -1,4 +1,7 @@
-import { limitNamed, type Outcome, QuorateError } from '../../common/base/index.ts';
+import { LIMITS, limitNamed, type Outcome, QuorateError } from '../../common/base/index.ts';
+
+/** The largest message that a client accepts. The largest row can come in one message with smaller rows before it. */
+export const ANSWER_BYTES_MAX: number = LIMITS.resultRowBytes + LIMITS.clientMessageBytes;
 
 /** Throws MESSAGE_TOO_LARGE above the server's limit: sending would end the connection, and all requests on it. */
 export function checkSize(message: Uint8Array, limitBytes: number, outcome?: Outcome): Uint8Array {

@@ -11,6 +11,7 @@ import {
 } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { NotAnswered } from '../call-errors.ts';
+import { ANSWER_BYTES_MAX } from './message-limit.ts';
 import { plainFailure } from './plain-failure.ts';
 
 interface Waiting {
@@ -30,7 +31,7 @@ export class PlainConnection {
   constructor(connection: Connection, onClose: () => void = () => undefined) {
     this.#connection = connection;
     this.#onClose = onClose;
-    const reader = new MessageReader();
+    const reader = new MessageReader(ANSWER_BYTES_MAX);
     connection.start({
       data: (bytes) => {
         if (this.#closed !== undefined) return;
