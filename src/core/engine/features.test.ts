@@ -294,6 +294,6 @@ test('500 open connections take less than 60 MB', () => {
   engine.closeAll();
 });
 
-test('an engine starts with 1 MiB of memory', () => {
-  expect(testEngine().memory.buffer.byteLength).toBe(2 ** 20);
+test('an engine starts with 2 MiB of memory, half of which is its stack', () => {
+  expect(testEngine().memory.buffer.byteLength).toBe(2 ** 21);
 });

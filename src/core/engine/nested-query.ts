@@ -48,7 +48,7 @@ export class NestedQuery {
 
   /** Whether there is another row. */
   step(): boolean {
-    const code = this.#library.exports.sqlite3_step(this.#at);
+    const code = this.#library.step(this.#at);
     if (code !== SQLITE.ROW && code !== SQLITE.DONE) throw this.#error(code);
     return code === SQLITE.ROW;
   }

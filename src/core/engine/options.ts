@@ -30,13 +30,14 @@ export interface EngineOptions {
   readonly faults?: Faults | undefined;
 }
 
-/** Where a statement can be ended: at an operation of SQLite's virtual machine, a page read or an allocation. */
-export type FaultPoint = 'step' | 'page' | 'allocation';
+/** Where a statement can be ended: at an operation of SQLite's virtual machine, a page read, an allocation or its commit. */
+export type FaultPoint = 'step' | 'page' | 'allocation' | 'commit';
 
 export interface Faults {
   /**
    * Asked at each point of the running statement `sql`. True makes an allocation fail. At a step or a page read it
-   * uses up the statement's budget, if it has one (`ConnectionHooks.exhaust`).
+   * uses up the statement's budget, if it has one (`ConnectionHooks.exhaust`). An exception stands for a defect, and is
+   * the only way to end a commit, which has changed the page store by then.
    */
   strikes(point: FaultPoint, sql: string): boolean;
 }
@@ -101,6 +102,11 @@ export interface ConnectionHooks {
    * (SQLITE_INTERRUPT). If the argument `mayNest` is true, the hook may run SQL on other connections.
    */
   progress?(mayNest: boolean): boolean;
+  /**
+   * Called about four times a millisecond while SQLite compiles a statement; `checks` counts these calls. Return true to
+   * interrupt it. Default: `progress` is called.
+   */
+  readonly compiling?: ((checks: number) => boolean) | undefined;
   /** Called before SQLite reads a page from the VFS. Return true to interrupt the statement (SQLITE_INTERRUPT). */
   pageRead?(): boolean;
   /**

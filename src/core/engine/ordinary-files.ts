@@ -55,8 +55,9 @@ export function runOnFile(
     for (const each of [...functions, ...keys]) library.addFunction(db, each);
     // In this mode a write-ahead log needs no shared memory (sqlite.org/wal.html#noshm).
     const sql = library.constantText(`PRAGMA locking_mode = EXCLUSIVE; ${script}`);
-    check(exports.sqlite3_exec(db, sql, 0, 0, 0));
+    check(library.execute(db, sql));
   } finally {
-    exports.sqlite3_close_v2(db);
+    if (library.crash === undefined) exports.sqlite3_close_v2(db);
+    else opened.closeAll();
   }
 }

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { codeOf, EnginePair, one, rows } from '../../../test/support/engine-pair.ts';
-import { utf8, type Value } from '../../common/base/index.ts';
+import { QuorateError, utf8, type Value } from '../../common/base/index.ts';
 import { COLUMN_TYPE, type Connection, freshCounters, type Statement } from './index.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;
@@ -284,14 +284,14 @@ describe('running', () => {
     k.end();
   });
 
-  test('an error thrown by a hook comes out of the call, and SQLite stays usable', () => {
+  test('a QuorateError thrown by a hook comes out of the call, and SQLite stays usable', () => {
     const state = { broken: false };
     const k = new EnginePair(
       {},
       {
         hooks: {
           beforeCommit: () => {
-            if (state.broken) throw new Error('a defect');
+            if (state.broken) throw new QuorateError('OVERLOADED', 'no descriptor');
             return 0;
           },
         },
@@ -299,7 +299,7 @@ describe('running', () => {
     );
     k.write('create table t(a)');
     state.broken = true;
-    expect(() => k.write('insert into t values(1)')).toThrow('a defect');
+    expect(() => k.write('insert into t values(1)')).toThrow('no descriptor');
     state.broken = false;
     k.write('insert into t values(2)');
     expect(rows(k.writer, 'select a from t')).toEqual([[2]]);

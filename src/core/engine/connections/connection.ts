@@ -24,7 +24,7 @@ import {
 import type { Share } from '../budgets/connection-shares.ts';
 import { prepareOlderFunctionList } from '../compat/statements/older-function-list.ts';
 import { Execution, type RunningStatement } from '../execution.ts';
-import type { FileHandle } from '../file-handle.ts';
+import { type FileHandle, LOCK } from '../file-handle.ts';
 import type { ConnectionOptions, PinPolicy, PragmaResult } from '../options.ts';
 import type { RandomRecord } from '../random-record.ts';
 import { CallerNames } from '../renames/caller-names.ts';
@@ -236,7 +236,7 @@ export class Connection extends Execution {
     if (file.configuring || file.pin?.usable === false) return;
     file.schema = schema;
     const forget = this.library.constantText('PRAGMA writable_schema=RESET');
-    const code = file.unchecked(() => this.library.exports.sqlite3_exec(db, forget, 0, 0, 0));
+    const code = file.unchecked(() => this.library.execute(db, forget));
     if (code !== SQLITE.OK) throw this.errorOf(code);
     this.library.foreignRegexp.schemaDiscarded(db);
   }
@@ -621,6 +621,15 @@ export class Connection extends Execution {
     this.#idle.clear();
     for (const statement of this.#statements) statement.finalize();
     this.#statements.clear();
+    if (this.library.crash === undefined) this.#closeInSqlite();
+    else {
+      this.rowLog.dropRows();
+      this.file.unlock(LOCK.none);
+    }
+    this.#onClose();
+  }
+
+  #closeInSqlite(): void {
     this.allowance?.endStatement();
     this.#kept.close();
     this.#temporaryTables?.close();
@@ -631,7 +640,6 @@ export class Connection extends Execution {
     this.#heapSql.free();
     this.library.exports.sqlite3_close_v2(this.db);
     this.library.takeFailure();
-    this.#onClose();
   }
 }
 

@@ -197,6 +197,11 @@ export class RowLog {
     return library.exports.sqlite3_get_autocommit(db) === 0;
   }
 
+  /** Frees the collected rows and their temporary file, without calling SQLite. */
+  dropRows(): void {
+    this.#collector?.clear();
+  }
+
   close(): void {
     this.#hooks.detach(this.#execution.db);
     this.#collector?.close();

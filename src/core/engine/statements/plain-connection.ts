@@ -24,7 +24,7 @@ export type Compile = (on: PlainConnection, quotes: DoubleQuotes) => Statement |
 export function executeUnchecked(connection: Execution, sql: string): void {
   const { library, file, db } = connection;
   const text = library.allocateText(sql);
-  const code = file.unchecked(() => library.exports.sqlite3_exec(db, text, 0, 0, 0));
+  const code = file.unchecked(() => library.execute(db, text));
   library.exports.sqlite3_free(text);
   if (code !== SQLITE.OK) throw connection.errorOf(code);
 }

@@ -37,11 +37,11 @@ export class StatementSavepoint {
   }
 
   #run(sql: string): void {
-    const { exports } = this.#execution.library;
+    const { library } = this.#execution;
     const statement = this.#compiled.get(sql) ?? this.#compile(sql);
-    const code = exports.sqlite3_step(statement);
+    const code = library.step(statement);
     if (code !== SQLITE.DONE) this.#fail(code);
-    exports.sqlite3_reset(statement);
+    library.exports.sqlite3_reset(statement);
   }
 
   #compile(sql: string): Pointer {
@@ -58,7 +58,7 @@ export class StatementSavepoint {
     const error = this.#execution.errorOf(code);
     this.close();
     // This fails only if the error has ended the transaction already.
-    library.exports.sqlite3_exec(db, library.constantText('ROLLBACK'), 0, 0, 0);
+    library.execute(db, library.constantText('ROLLBACK'));
     library.takeFailure();
     throw error;
   }

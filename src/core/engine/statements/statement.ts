@@ -502,7 +502,7 @@ export class Statement {
     const at = this.#at;
     if (at === 0) return;
     this.#at = 0;
-    this.#exports.sqlite3_finalize(at);
+    if (this.#library.crash === undefined) this.#exports.sqlite3_finalize(at);
   }
 
   // ---- the current row ----

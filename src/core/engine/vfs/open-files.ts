@@ -28,6 +28,11 @@ export class OpenFiles<File> {
     return must(this.#files[this.#library.words[(at + 4) >> 2]], 'the file is not open');
   }
 
+  /** Forgets all files, and returns them. */
+  closeAll(): readonly File[] {
+    return this.#files.splice(0).filter((file) => file !== undefined);
+  }
+
   /** Forgets a file, and returns it. */
   close(at: Pointer): File {
     const file = this.get(at);

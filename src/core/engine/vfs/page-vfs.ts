@@ -79,13 +79,13 @@ export class PageVfs {
   readonly quota = new Quota();
   readonly #files: OpenFiles<FileHandle>;
   #methods: Pointer = 0;
-  readonly #temporary: TemporaryFiles;
+  readonly temporaryFiles: TemporaryFiles;
   #opening: FileHandle | undefined;
 
   constructor(library: SqliteLibrary, options: EngineOptions) {
     this.#library = library;
     this.#files = new OpenFiles(library);
-    this.#temporary = new TemporaryFiles(library, options.temporaryFile);
+    this.temporaryFiles = new TemporaryFiles(library, options.temporaryFile);
     this.#register(options);
   }
 
@@ -107,8 +107,8 @@ export class PageVfs {
   #open(name: Pointer, at: Pointer, flags: number): number {
     const handle = this.#opening;
     // A transaction's journal needs no limit, since it holds each page of the database at most once.
-    if ((flags & OPEN_MAIN_JOURNAL) !== 0) return this.#temporary.open(at);
-    if ((flags & OPEN_TEMPORARY) !== 0) return this.#temporary.openCounted(at);
+    if ((flags & OPEN_MAIN_JOURNAL) !== 0) return this.temporaryFiles.open(at);
+    if ((flags & OPEN_TEMPORARY) !== 0) return this.temporaryFiles.openCounted(at);
     if (name === 0 || (flags & OPEN_MAIN_DB) === 0 || handle === undefined) return SQLITE.CANTOPEN;
     this.#opening = undefined;
     this.#files.open(at, this.#methods, handle);
@@ -303,6 +303,7 @@ export class PageVfs {
     const problem = writeProblem(store, true);
     if (problem !== undefined) return this.#refuse(file, SQLITE.IOERR_WRITE, damaging(problem));
     const changed = store.commit(pin);
+    this.#library.faults?.strikes('commit');
     file.dirty = false;
     file.schema = pin.version.schema;
     file.hooks.committed?.(changed);
@@ -349,16 +350,19 @@ export class PageVfs {
 
   #register(options: EngineOptions): void {
     const library = this.#library;
+    /** For the methods that change the page store. */
+    const changing = (signature: string, call: (...args: number[]) => number): number =>
+      library.guardedFunction(signature, call, { isContained: false });
     const methods = [
       1,
-      library.guardedFunction('ii', this.#close.bind(this)),
+      changing('ii', this.#close.bind(this)),
       library.guardedFunction('iiiik', this.#read.bind(this)),
-      library.guardedFunction('iiiik', this.#write.bind(this)),
-      library.guardedFunction('iik', this.#truncate.bind(this)),
+      changing('iiiik', this.#write.bind(this)),
+      changing('iik', this.#truncate.bind(this)),
       library.tableFunction('iii', () => SQLITE.OK),
       library.guardedFunction('iii', this.#fileSize.bind(this)),
-      library.guardedFunction('iii', this.#lock.bind(this)),
-      library.guardedFunction('iii', (at, level) => {
+      changing('iii', this.#lock.bind(this)),
+      changing('iii', (at, level) => {
         this.#files.get(at).unlock(level);
         return SQLITE.OK;
       }),
@@ -366,7 +370,7 @@ export class PageVfs {
         library.words[out >> 2] = this.#files.get(at).store?.hasWriter === true ? 1 : 0;
         return SQLITE.OK;
       }),
-      library.guardedFunction('iiii', this.#fileControl.bind(this)),
+      changing('iiii', this.#fileControl.bind(this)),
       library.tableFunction('ii', () => SECTOR_BYTES),
       library.tableFunction('ii', () => DEVICE_CHARACTERISTICS),
     ];

@@ -238,6 +238,11 @@ export class TemporaryFiles {
     return this.open(at, allowance && new CountedFile(this.#create, allowance));
   }
 
+  /** Closes the files of an instance that can no longer do so itself. */
+  closeAll(): void {
+    for (const file of this.#files.closeAll()) file.close();
+  }
+
   /** Wraps a file method. A full or failing disk fails only the statement, because these files hold nothing durable. */
   #function(
     signature: string,

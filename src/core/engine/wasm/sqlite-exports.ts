@@ -29,6 +29,9 @@ export interface SqlFunction {
 export interface SqliteExports {
   readonly __indirect_function_table: WebAssembly.Table;
   __wasm_call_ctors(): void;
+  _emscripten_stack_restore(top: Pointer): void;
+  malloc(bytes: number): Pointer;
+  sqlite3__wasm_config_i(option: number, value: number): number;
   sqlite3__wasm_config_ii(option: number, first: number, second: number): number;
   sqlite3_initialize(): number;
   sqlite3_libversion_number(): number;

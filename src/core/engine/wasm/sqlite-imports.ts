@@ -2,11 +2,12 @@ import { QuorateError } from '../../../common/base/index.ts';
 import type { TimeZone } from '../../../common/time-zones/index.ts';
 import { reserveMemory, wasm } from '../../../common/wasm/index.ts';
 import type { EngineOptions } from '../options.ts';
+import { CHECK_IMPORT, withEntryChecks } from './entry-checks.ts';
 
 const ENOSYS = 52;
 /** Maximum memory size that sqlite3.wasm declares, in WASM pages. The module refuses a larger memory. */
 const MEMORY_PAGES_MAX = 32768;
-const MEMORY_PAGES_INITIAL = 16;
+const MEMORY_PAGES_INITIAL = 32;
 /** How sqlite3.wasm declares that its memory has at least 128 pages. The last two bytes are that number. */
 const DECLARED_MEMORY = Uint8Array.of(...wasm.name('memory'), 2, 1, 0x80, 1);
 const GROWTH_BYTES_MAX = 96 * 1024 * 1024;
@@ -15,17 +16,18 @@ type Imports = Record<string, Record<string, unknown>>;
 type ImportedFunctions = readonly { readonly module: string; readonly name: string }[];
 
 /**
- * Compiles sqlite3.wasm so that an instance starts with 1 MiB of memory instead of 8. V8 counts unused memory too, and
- * runs a full garbage collection for each 64 MiB. The module can be posted to other threads.
+ * Compiles sqlite3.wasm with its entry checks, and so that an instance starts with 2 MiB of memory instead of 8. V8 counts
+ * unused memory too, and runs a full garbage collection for each 64 MiB. The module can be posted to other threads.
  */
 export function compileSqlite(bytes: Uint8Array): WebAssembly.Module {
-  const changed = Buffer.from(bytes);
-  const at = changed.indexOf(DECLARED_MEMORY);
+  const original = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const at = original.indexOf(DECLARED_MEMORY);
   if (at < 0)
     throw new QuorateError(
       'SQLITE_VERSION',
       'sqlite3.wasm is not the expected build of SQLite: reinstall the quorate package',
     );
+  const changed = withEntryChecks(original);
   changed.set([0x80 | MEMORY_PAGES_INITIAL, 0], at + DECLARED_MEMORY.length - 2);
   return new WebAssembly.Module(changed);
 }
@@ -44,13 +46,15 @@ function importedFunctions(module: WebAssembly.Module): ImportedFunctions {
 /**
  * Returns what sqlite3.wasm needs from its environment: memory and time. Every call for files, directories or
  * environment variables is answered with "not supported", so that SQL cannot reach the real file system. `heap.grown` is
- * called when the memory has a new buffer. `timeZone` returns the running statement's zone, if it has its own.
+ * called when the memory has a new buffer. `timeZone` returns the running statement's zone, if it has its own. For
+ * `check`, see `entry-checks.ts`.
  */
 export function sqliteImports(
   module: WebAssembly.Module,
   options: EngineOptions,
   heap: { mayGrowTo(bytes: number): boolean; grown(): void },
   timeZone: () => TimeZone | undefined,
+  check: (stackPointer: number) => void,
 ): { readonly imports: Imports; readonly memory: WebAssembly.Memory } {
   const memory = reserveMemory(MEMORY_PAGES_INITIAL, MEMORY_PAGES_MAX);
   const env: Record<string, unknown> = { memory };
@@ -83,6 +87,7 @@ export function sqliteImports(
     return 0;
   };
   wasi.environ_get = () => 0;
+  wasi[CHECK_IMPORT.name] = check;
   return { imports: { env, wasi_snapshot_preview1: wasi }, memory };
 }
 

@@ -1,7 +1,16 @@
-import { assert, baseName, QuorateError, SQLITE } from '../../../common/base/index.ts';
+import {
+  AssertionError,
+  assert,
+  baseName,
+  QuorateError,
+  SQLITE,
+} from '../../../common/base/index.ts';
 import type { TimeZone } from '../../../common/time-zones/index.ts';
 import type { Allowance } from '../budgets/allowance.ts';
 import type { EngineOptions } from '../options.ts';
+import { findAllocators } from './allocator.ts';
+import { CompileWatch } from './compile-watch.ts';
+import { STACK_LIMIT } from './entry-checks.ts';
 import { FaultInjector, type InjectorExports } from './fault-injector.ts';
 import { ForeignRegexp } from './foreign-regexp.ts';
 import { type Pointer, type SqlFunction, type SqliteExports, TRANSIENT } from './sqlite-exports.ts';
@@ -16,7 +25,22 @@ const LOOKASIDE_BYTES = 512;
 const LOOKASIDE_COUNT = 8;
 /** Size of the scratch buffer in the WASM heap, through which short texts and blobs are passed to SQLite. */
 export const SCRATCH_BYTES = 65536;
-const UNKNOWN = -1;
+/**
+ * Size of the C stack, which lies in the heap, since the build's own has only 512 KiB. It is enough for an expression that
+ * is 6,000 levels deep, and takes memory only as far as it is used.
+ */
+const STACK_BYTES = 1024 * 1024;
+/** A function checks the stack before it takes its frame. The largest frame has 12 KB. */
+const STACK_RESERVE_BYTES = 32 * 1024;
+/** A limit that makes every entry check fail. */
+const NO_STACK = -1;
+
+/** An exception that has passed through SQLite. It is a stack overflow, a trap, or a defect of a callback. */
+export interface Crash {
+  readonly error: unknown;
+  /** False if it has interrupted a change of something that outlasts the instance, such as a page store. */
+  readonly isContained: boolean;
+}
 
 /** Returns an error with a result code of SQLite, for a failure that the engine detects itself. */
 export function sqliteError(rawCode: number, message: string, offset?: number): QuorateError {
@@ -24,11 +48,19 @@ export function sqliteError(rawCode: number, message: string, offset?: number): 
   return new QuorateError(code, message, { rawCode, extendedCode: code, offset });
 }
 
+interface CallbackOptions {
+  readonly failureResult?: number;
+  readonly isContained?: boolean;
+}
+
 export type { SqlFunction };
 
 /**
  * One instance of sqlite3.wasm: its functions and its heap. Growing the heap invalidates all typed arrays over it, so
  * read them from this object each time, and never keep one across a call into SQLite.
+ *
+ * An exception that passes through SQLite leaves its heap inconsistent. From then on, every call into SQLite that could do
+ * anything throws that exception again, so the `finally` of a caller cannot commit half a statement (E15).
  */
 export class SqliteLibrary {
   readonly exports: SqliteExports;
@@ -44,6 +76,9 @@ export class SqliteLibrary {
   readonly out: Pointer;
   readonly memory: WebAssembly.Memory;
   readonly foreignRegexp: ForeignRegexp = new ForeignRegexp(this);
+  readonly compileWatch: CompileWatch;
+  /** Set once the instance is unusable. Only `crashWith` changes it. */
+  crash: Crash | undefined;
   /** The heap as bytes. */
   bytes = new Uint8Array(0);
   /** The heap as a Buffer, for its fast comparison and text conversion. */
@@ -51,7 +86,7 @@ export class SqliteLibrary {
   /** The heap as 32-bit integers: index = address / 4. */
   words: Int32Array = new Int32Array(0);
   /** Error that a JavaScript callback threw during the last call into SQLite. `takeFailure` clears it. */
-  failure: unknown;
+  failure: QuorateError | undefined;
   /** The last error of a temporary file. SQLite may ignore it, so it only explains a result code, and fails nothing. */
   temporaryFileError: QuorateError | undefined;
   /** The allowance of the connection whose statement SQLite is compiling or running, if any. */
@@ -67,10 +102,11 @@ export class SqliteLibrary {
       module,
       options,
       {
-        mayGrowTo: (bytes) => this.allowance?.admitsHeap(bytes) ?? true,
+        mayGrowTo: (bytes) => this.allowance?.admitsHeap(bytes - STACK_BYTES) ?? true,
         grown: () => this.#refresh(),
       },
       () => this.timeZone ?? options.timeZone,
+      (stackPointer) => this.#check(stackPointer),
     );
     this.memory = memory;
     this.#refresh();
@@ -79,10 +115,13 @@ export class SqliteLibrary {
     const exports = instance.exports as unknown as InjectorExports;
     this.exports = exports;
     this.exports.__wasm_call_ctors();
+    this.#moveStack();
+    const allocators = findAllocators(this, exports);
     if (options.faults !== undefined) {
-      this.faults = new FaultInjector(this, exports, options.faults);
+      this.faults = new FaultInjector(this, exports, allocators, options.faults);
       this.exports = this.faults.exports;
     }
+    this.compileWatch = new CompileWatch(this, exports, allocators);
     // Turn off SQLite's 20 preallocated cache pages per connection, which dominate the memory of a small database. The
     // C wrapper cannot pass this option's third argument, but SQLite then reads 0 from its still unused stack.
     this.exports.sqlite3__wasm_config_ii(CONFIG_PAGECACHE, 0, 0);
@@ -106,6 +145,31 @@ export class SqliteLibrary {
     this.bytes = new Uint8Array(this.memory.buffer);
     this.buffer = Buffer.from(this.memory.buffer);
     this.words = new Int32Array(this.memory.buffer);
+  }
+
+  #moveStack(): void {
+    const bottom = this.exports.malloc(STACK_BYTES);
+    if (bottom === 0) throw sqliteError(SQLITE.NOMEM, 'out of memory');
+    this.exports._emscripten_stack_restore((bottom + STACK_BYTES) & -16);
+    this.words[STACK_LIMIT] = bottom + STACK_RESERVE_BYTES;
+  }
+
+  /** Called by an entry check of SQLite. */
+  #check(stackPointer: Pointer): void {
+    if (this.crash !== undefined) throw this.crash.error;
+    if (stackPointer < this.words[STACK_LIMIT])
+      throw this.crashWith(new RangeError('Maximum call stack size exceeded in SQLite'));
+    this.compileWatch.check();
+  }
+
+  /** Makes the instance unusable, because an exception is passing through SQLite. Returns the first such exception. */
+  crashWith(error: unknown, isContained = true): unknown {
+    // Callers go on using SQLite after a QuorateError.
+    const thrown =
+      error instanceof QuorateError ? new AssertionError(error.message, { cause: error }) : error;
+    this.crash ??= { error: thrown, isContained };
+    this.words[STACK_LIMIT] = NO_STACK;
+    return this.crash.error;
   }
 
   /** The part of the heap that SQLite has allocated. */
@@ -177,9 +241,37 @@ export class SqliteLibrary {
   /** Compiles internal SQL and returns SQLite's result code. The statement's pointer is stored at address `out`. */
   prepare(db: Pointer, sql: string): number {
     const text = this.allocateText(sql);
-    const code = this.exports.sqlite3_prepare_v3(db, text, -1, 0, this.out, 0);
+    const code = this.compile(db, text, 0);
     this.exports.sqlite3_free(text);
     return this.foreignRegexp.removesOurs(db, code) ? this.prepare(db, sql) : code;
+  }
+
+  // SQLite recurses, and calls back, in the following three functions. So they notice an exception that passes through it.
+
+  /** sqlite3_prepare_v3. The statement's pointer is stored at address `out`, and that of the remaining text after it. */
+  compile(db: Pointer, text: Pointer, flags: number): number {
+    try {
+      return this.exports.sqlite3_prepare_v3(db, text, -1, flags, this.out, this.out + 4);
+    } catch (error) {
+      throw this.crashWith(error);
+    }
+  }
+
+  step(statement: Pointer): number {
+    try {
+      return this.exports.sqlite3_step(statement);
+    } catch (error) {
+      throw this.crashWith(error);
+    }
+  }
+
+  /** sqlite3_exec, without a callback for rows. */
+  execute(db: Pointer, text: Pointer): number {
+    try {
+      return this.exports.sqlite3_exec(db, text, 0, 0, 0);
+    } catch (error) {
+      throw this.crashWith(error);
+    }
   }
 
   /** Sets a switch of a connection (sqlite3_db_config); -1 = leave it. Returns the switch's value afterwards. */
@@ -218,19 +310,22 @@ export class SqliteLibrary {
   }
 
   /**
-   * Returns a C function pointer for a function that may throw. The error is kept for `takeFailure`, and SQLite gets
-   * `failureResult`, because an exception must not pass through its frames.
+   * Returns a C function pointer for a function that may throw. A QuorateError is kept for `takeFailure`, and SQLite gets
+   * `failureResult`. Any other exception ends the instance at once, since SQLite goes on after the failure of some callbacks.
+   * `isContained` is false for a function that changes something outside of the instance.
    */
   guardedFunction(
     signature: string,
     call: (...args: number[]) => number,
-    failureResult: number = SQLITE.IOERR,
+    { failureResult = SQLITE.IOERR, isContained = true }: CallbackOptions = {},
   ): number {
     return this.tableFunction(signature, (...args) => {
+      if (this.crash !== undefined) throw this.crash.error;
       try {
         return call(...args);
       } catch (error) {
-        this.failure ??= error ?? UNKNOWN;
+        if (!(error instanceof QuorateError)) throw this.crashWith(error, isContained);
+        this.failure ??= error;
         return failureResult;
       }
     });
@@ -258,7 +353,7 @@ export class SqliteLibrary {
   }
 
   /** Returns and clears the error that a JavaScript callback threw during the last call into SQLite. */
-  takeFailure(): unknown {
+  takeFailure(): QuorateError | undefined {
     const { failure } = this;
     this.failure = undefined;
     return failure;
