@@ -65,6 +65,7 @@ export function handleOf(
     module: () => sqlite.module,
     ...forkMemory(options),
     ask: server.confirm,
+    onDefect: server.reportDefect,
     network,
     tlsFlags: tlsPlaceholders(options.tls),
   };
@@ -145,6 +146,7 @@ export async function startThreaded(
     confirm: (question, done) =>
       void thread.call('confirm', question).then(done, () => done(undefined)),
     updateReport: (report) => void thread.call('updateReport', report).catch(() => undefined),
+    reportDefect: (defect) => void thread.call('reportDefect', defect).catch(() => undefined),
     isFoundingMember: () => thread.call('isFoundingMember'),
     updateTls: (tls) => thread.call('updateTls', tls),
     updateProfile: (changes) => thread.call('updateProfile', changes),

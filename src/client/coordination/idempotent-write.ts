@@ -116,7 +116,9 @@ export async function idempotentWrite(
       if (!(error instanceof QuorateError)) throw error;
       // If the key belongs to another write, no attempt of this one can commit.
       if (error.code === 'KEY_REUSED') throw error;
-      if (!usesBatch && !isTransient(error)) throw errorOfAllAttempts(error, inDoubt);
+      // A statement that has met a defect may have stopped its node, and must not reach the next one (M40).
+      const triesLookup = usesBatch && error.code !== 'INTERNAL';
+      if (!triesLookup && !isTransient(error)) throw errorOfAllAttempts(error, inDoubt);
       if (error.outcome === 'unknown') inDoubt ??= error;
       if (call.ended !== undefined) throw inDoubt ?? notExecuted(error, true);
     }

@@ -42,7 +42,7 @@ export function isMissingInternalTable(error: unknown): boolean {
 
 /** Whether the error is temporary, so that a retry may succeed: no leader, a lost answer, a timeout or a full queue. */
 export function isTransient(error: unknown): boolean {
-  if (!(error instanceof QuorateError)) return false;
+  if (!(error instanceof QuorateError) || error.code === 'INTERNAL') return false;
   return error.retryable || error.outcome === 'unknown' || error.code === 'TIMEOUT';
 }
 

@@ -74,6 +74,13 @@ function ofNode(measured: NodeMeasurements): Metrics {
       'Number of messages that could not be written to the log, as when its disk is full.',
       measured.droppedLogMessages,
     ],
+    quorate_defects_total: [
+      'Number of defects in Quorate that statements have met without stopping the node, by thread. The log has the details.',
+      Object.entries(measured.defects ?? {}).map(([thread, value]) => ({
+        labels: { thread },
+        value,
+      })),
+    ],
     quorate_timer_delay_seconds: [
       'How late timers fire on the Raft thread. High values mean that the node is short of CPU or the thread is blocked.',
       measured.timerDelay,

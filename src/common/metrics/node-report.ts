@@ -20,6 +20,7 @@ export interface NodeReport
     | 'log'
     | 'backup'
     | 'commitAheadMs'
+    | 'defects'
     | 'relays'
     | 'requests'
     | 'timerDelay'

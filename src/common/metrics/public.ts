@@ -56,7 +56,12 @@ export interface NodeMeasurements {
   readonly logged: { readonly info: number; readonly warn: number; readonly error: number };
   /** Number of messages that could not be written to the log. Older releases do not report it. */
   readonly droppedLogMessages?: number | undefined;
+  /** Older releases do not report it. */
+  readonly defects?: DefectCounts | undefined;
 }
+
+/** Number of defects that the node has survived by replacing an instance of SQLite, by the thread that has met them. */
+export type DefectCounts = Readonly<Record<'sql' | 'reader' | 'consensus' | 'application', number>>;
 
 /** The leader, as far as this node knows. */
 export interface LeaderHint {
@@ -124,6 +129,8 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly mismatch?: MismatchReport | undefined;
   /** On a leader: how far the commit time of new writes is ahead of its clock, if it is. */
   readonly commitAheadMs?: number | undefined;
+  /** The time since a statement has met a defect on this node, if that was in the last hour. */
+  readonly defectAgeMs?: number | undefined;
   /** On a follower: the voters that answer the leader but not this node, which would hinder an election. */
   readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** Why the node's recent `lease` reads got no lease, and so cost as much as `linearizable` ones. */

@@ -55,6 +55,7 @@ export function nodeReport(
     },
     backup: status.backup,
     commitAheadMs: status.commitAheadMs,
+    defects: recorder.defects.counts,
     relays: status.relays,
     requests: recorder.requests.measurements(queue, parts.router.context.openDrafts.total),
     timerDelay: recorder.timerDelay.histogram(),

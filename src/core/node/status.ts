@@ -43,6 +43,7 @@ export function nodeStatus(
     mismatch: parts.repair.report(),
     mismatchIndex: parts.mismatch.index || undefined,
     commitAheadMs: parts.logFormat.aheadMs,
+    defectAgeMs: recorder.defects.recentAgeMs,
     health: parts.health.own(),
     unreachableVoters: parts.voterReach.unreachable(),
     noLeaseReason: noLeaseReason(parts),

@@ -20,9 +20,11 @@ import {
   RowSetReader,
   type TransactionChanges,
 } from '../../../src/common/wire/index.ts';
+import type { Faults } from '../../../src/core/engine/index.ts';
 import { Machine } from '../../../src/core/machine/machine.ts';
 import type {
   FromMachine,
+  FromReader,
   MemberSoftware,
   RowFormat,
   SqlAnswer,
@@ -132,6 +134,7 @@ export interface WorldOptions {
   /** See `SlotArenaOptions`. */
   readonly memoryBytes?: number | undefined;
   readonly temporaryFile?: (() => TemporaryFile) | undefined;
+  readonly faults?: Faults;
 }
 
 const NEVER_SUBMITTED = {
@@ -200,6 +203,7 @@ export class World {
       statementMs: options.statementMs ?? 0,
       readPlace: options.readPlace,
       temporaryFile: options.temporaryFile,
+      faults: options.faults,
       ...(options.limits === undefined ? {} : { limits: options.limits }),
     });
   }
@@ -443,7 +447,7 @@ export function statementWork(sql: string): Work {
 
 /** A reader beside a machine. The test does the node's part. */
 export class ReaderWorld {
-  readonly port = new TestPort<SqlAnswer | { kind: 'fatal'; message: string }, ToReader>();
+  readonly port = new TestPort<FromReader, ToReader>();
   readonly reader: Reader;
   readonly answers = new Map<number, SqlAnswer[]>();
   #request = 0;
@@ -455,6 +459,7 @@ export class ReaderWorld {
     statementMs = 0,
     limits: Partial<Limits> = {},
     temporaryFile?: () => TemporaryFile,
+    faults?: Faults,
   ) {
     this.reader = new Reader({
       port: this.port,
@@ -465,6 +470,7 @@ export class ReaderWorld {
       statementMs,
       limits,
       temporaryFile,
+      faults,
     });
   }
 
@@ -478,6 +484,7 @@ export class ReaderWorld {
     for (; this.#seen < this.port.sent.length; this.#seen++) {
       const message = this.port.sent[this.#seen];
       if (message.kind === 'fatal') throw new Error(message.message);
+      if (message.kind === 'defect') continue;
       const list = this.answers.get(message.request) ?? [];
       list.push(message);
       this.answers.set(message.request, list);

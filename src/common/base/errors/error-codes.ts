@@ -36,7 +36,7 @@ export type KnownErrorCode =
   // The node lags by more than `maxStaleness`, or the node is a spare. **Retry**, or use another consistency level.
   | 'TOO_STALE'
   // The node discarded the version of the data that you were reading in order to free memory, the database was deleted
-  // or replaced, or the call stack overflowed inside `db.local.snapshot`. **Retry** with shorter reads.
+  // or replaced, or another statement has overflowed the call stack or met a defect. **Retry** with shorter reads.
   | 'SNAPSHOT_TOO_OLD'
   // Too many requests are waiting, or the node's process is short of file descriptors, threads or memory. **Retry**
   // later, with fewer concurrent requests.
@@ -169,6 +169,9 @@ export type KnownErrorCode =
   // `timeoutMs`. This code is also reported for a slow `db.local` query, and for a slow statement on a node that was
   // started with `threads: false`.
   | 'STATEMENT_TOO_LONG'
+  // With its views, triggers and generated columns, the statement is [nested too deeply](docs/reference/limits.md#deep-and-slow-statements).
+  // Its transaction was rolled back. Shorten the chain, or store an intermediate result in a table.
+  | 'STATEMENT_TOO_DEEP'
   // The application read no rows of a stream for `transactionIdleMs` while other requests needed its connection,
   // memory or temporary files. Call `return()` on a stream that you abandon.
   | 'QUERY_STALLED'
@@ -398,7 +401,8 @@ export type KnownErrorCode =
   // This indicates a bug. A write may or may not have been committed. Please report it, with the versions of the client
   // and the server.
   | 'PROTOCOL'
-  // @see PROTOCOL
+  // The statement has met [a defect](docs/operate/troubleshooting.md#a-statement-fails-with-internal), and would probably meet it
+  // again, so do not retry it. `outcome` says whether a write was rolled back. Please report it, with the node's log.
   | 'INTERNAL'
   // @see PROTOCOL
   | 'REDIRECTED'

@@ -119,6 +119,7 @@ export const STATUS_FIELDS = {
     objectOf({ index: count, database: text(), ageMs: count, writer: optional(text()) }),
   ),
   commitAheadMs: optional(count),
+  defectAgeMs: optional(count),
   unreachableVoters: optional(listOf(id)),
   noLeaseReason: optional(text()),
   replica: optional(

@@ -1,4 +1,12 @@
-import { type Clock, DamagedPage, must, QuorateError } from '../../../common/base/index.ts';
+import {
+  type Clock,
+  DamagedPage,
+  type Defect,
+  type DefectThread,
+  must,
+  QuorateError,
+} from '../../../common/base/index.ts';
+import { requireStack } from '../../../common/wasm/index.ts';
 import {
   type Connection,
   type ConnectionHooks,
@@ -12,6 +20,8 @@ import {
 import { ForkStore, type Pin } from '../../pages/index.ts';
 import { Fences } from '../../schema/index.ts';
 import type { RequestFailure } from '../messages.ts';
+import { defectOf, failureOfDefect } from '../statement/defects.ts';
+import { attempt } from '../statement/failure.ts';
 import { IdleConnections } from '../statement/idle-connections.ts';
 import { START_READ } from '../statement/run.ts';
 import type { ReadableStore, ReaderDirectory } from '../store-directory.ts';
@@ -44,11 +54,15 @@ export interface ReadEnvironment
   /** Idle connections are closed while all connections together use more memory than this, in bytes. */
   readonly connectionBytes?: number;
   readonly clock: Clock;
+  /** Called when the instance of SQLite is replaced after an exception. */
+  readonly onDefect?: ((defect: Defect) => void) | undefined;
 }
 
 export interface ForksOptions
   extends ReadEnvironment,
     Pick<EngineOptions, 'cacheBytes' | 'limits'> {
+  /** Default 'application'. */
+  readonly thread?: DefectThread;
   /** Time limit for statements that may take long. */
   readonly run: DirectRun;
   /** True if this thread must not wait for the disk. A statement that needs a page from disk is then aborted. */
@@ -90,7 +104,7 @@ export class ForkConnectionPool {
   readonly #busy = new Set<ForkConnection>();
   /** True once a damaged page was read. Later transactions then run on the SQL thread, which stops the node. */
   isDamaged = false;
-  /** True while a query is inside SQLite. Stays true if an unexpected exception unwinds the call. */
+  /** True while a query is inside SQLite. Stays true if the caller's stack is too full for `confine`. */
   #isInterrupted = false;
 
   constructor(options: ForksOptions) {
@@ -108,18 +122,37 @@ export class ForkConnectionPool {
     return this.#engine?.usedBytes ?? 0;
   }
 
-  /** Runs code that calls SQLite. Any exception other than a QuorateError leaves the SQLite instance unusable. */
+  /** Runs code that calls SQLite. Any exception other than a QuorateError is replaced as `confine` says. */
   callSqlite<T>(work: () => T): T {
     this.#isInterrupted = true;
     let answer: T;
     try {
       answer = work();
     } catch (error) {
-      if (error instanceof QuorateError) this.#isInterrupted = false;
+      if (!(error instanceof QuorateError)) throw this.confine(error);
+      this.#isInterrupted = false;
       throw error;
     }
     this.#isInterrupted = false;
     return answer;
+  }
+
+  /**
+   * Abandons the instance after an unexpected exception, and returns the error for the statement (M40). A damaged page is
+   * returned as it is. Throws a RangeError if it is the application that has filled the stack.
+   */
+  confine(error: unknown): unknown {
+    this.#isInterrupted = true;
+    requireStack();
+    const cause = this.#engine?.crash?.error ?? error;
+    this.abandon();
+    this.isDamaged ||= cause instanceof DamagedPage;
+    const { onDefect, thread = 'application' } = this.options;
+    // On a reader, the exception may be that of another request, which has run while this one was suspended.
+    if (cause instanceof DamagedPage || thread === 'reader') return cause;
+    onDefect?.(defectOf(cause, thread));
+    const reason = failureOfDefect(cause);
+    return new QuorateError(reason.code, reason.message, { ...reason, cause });
   }
 
   /** Checks the client's migrations (`declaration`) against the pinned version. Returns the error if they do not fit. */
@@ -185,10 +218,12 @@ export class ForkConnectionPool {
     // Reuse a connection only within one leadership period: two leaders' schemas may have the same cookie (M3).
     const suits = ({ connection, epoch: own }: ForkConnection): boolean =>
       own === epoch && !connection.closed && connection.names.suits(naming);
-    const pooled = this.#idle.take(source, suits) ?? this.#open(database, source, epoch);
-    if (naming.schemaKey === '') pooled.connection.names.use(STORED_NAMES);
-    this.#busy.add(pooled);
-    return pooled;
+    return this.callSqlite(() => {
+      const pooled = this.#idle.take(source, suits) ?? this.#open(database, source, epoch);
+      if (naming.schemaKey === '') pooled.connection.names.use(STORED_NAMES);
+      this.#busy.add(pooled);
+      return pooled;
+    });
   }
 
   #open(database: string, source: ReadableStore, epoch: number): ForkConnection {
@@ -222,17 +257,19 @@ export class ForkConnectionPool {
     return engine === this.#engine && !this.#isInterrupted && !connection.closed;
   }
 
+  /** Runs a statement that frees something. No request waits for it, so nobody is told if it fails. */
+  tidy(connection: Connection, sql: string): void {
+    attempt(() => this.callSqlite(() => connection.uninterrupted(() => connection.execute(sql))));
+  }
+
   /** Returns the connection to the pool for another query or transaction. */
   release(pooled: ForkConnection): void {
     if (!this.#busy.has(pooled)) return;
     const { connection } = pooled;
-    const isUsable = this.isUsable(pooled);
-    if (isUsable && !connection.autocommit) {
-      this.callSqlite(() => connection.uninterrupted(() => connection.execute('ROLLBACK')));
-    }
+    if (this.isUsable(pooled) && !connection.autocommit) this.tidy(connection, 'ROLLBACK');
     this.#busy.delete(pooled);
     unpin(pooled);
-    if (!isUsable) return;
+    if (!this.isUsable(pooled)) return;
     if (connection.isReusable) this.#idle.add(pooled.source, pooled);
     else connection.close();
     this.#idle.closeWhile(() => pooled.engine.usedBytes > this.#connectionBytes);
@@ -241,11 +278,10 @@ export class ForkConnectionPool {
   }
 
   /** Gives up this SQLite instance with all its queries and transactions, after an exception has passed through it. */
-  abandon(error?: unknown): void {
-    this.isDamaged ||= error instanceof DamagedPage;
+  abandon(): void {
+    this.#engine?.abandon();
     for (const pooled of this.#busy) unpin(pooled);
     this.#busy.clear();
-    this.#engine?.abandon();
     this.#engine = undefined;
     this.#idle.clear();
     this.#isInterrupted = false;

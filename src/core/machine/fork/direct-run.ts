@@ -28,7 +28,13 @@ interface TimeLimit {
 }
 
 /** Limit of a query: a time, or, on a thread with other duties, a count of operations and pages. */
-export type RunLimit = TimeLimit | { readonly budget: Budget };
+export type RunLimit = (TimeLimit | { readonly budget: Budget }) & {
+  /**
+   * A separate limit for compiling (`ConnectionHooks.compiling`), which a statement needs only once. It counts work and not
+   * time, so that a busy host does not keep a statement out of the cache. Default: compiling is part of the query.
+   */
+  readonly compileChecks?: number;
+};
 
 /** Runs queries synchronously on the calling thread, and interrupts those that exceed a limit of time or work. */
 export class DirectRun {
@@ -41,6 +47,7 @@ export class DirectRun {
   #tooLong = false;
   /** True while a query runs. Only pages that are read during that time count against the query's limit. */
   #querying = false;
+  #isUncounted = false;
   #progressed = 0;
   #pages = 0;
   /** Statements already verified to be queries. The connection keeps them compiled, so the check runs once. */
@@ -49,6 +56,11 @@ export class DirectRun {
   /** `progressOperations` says how often a limit of time is checked. Work with a whole share passes its first `freeChecks`. */
   constructor(limit: RunLimit, progressOperations?: number, freeChecks = 0) {
     const exhaust = (): boolean => this.#spent(true);
+    const { compileChecks } = limit;
+    const compiling =
+      compileChecks === undefined
+        ? undefined
+        : (checks: number): boolean => !this.#isUncounted && checks > compileChecks;
     if ('budget' in limit) {
       const { budget } = limit;
       this.#statementMs = 0;
@@ -56,6 +68,7 @@ export class DirectRun {
         progress: () => this.#spent(++this.#progressed >= budget.progress),
         pageRead: () => this.#spent(budget.pages.isExceededBy(++this.#pages)),
         exhaust,
+        compiling,
       };
     } else {
       const { statementMs } = limit;
@@ -63,7 +76,7 @@ export class DirectRun {
       const isLate = (): boolean => statementMs !== 0 && this.#isLate(limit, freeChecks);
       // One SQLite operation may read many pages, so page reads check the time too. Only every 16th does, for speed.
       const pageRead = (): boolean => ++this.#pages % 16 === 0 && isLate();
-      this.hooks = { progress: isLate, progressOperations, pageRead, exhaust };
+      this.hooks = { progress: isLate, progressOperations, pageRead, exhaust, compiling };
     }
   }
 
@@ -141,9 +154,11 @@ export class DirectRun {
   uncounted(work: () => void): void {
     const wasQuerying = this.#querying;
     this.#querying = false;
+    this.#isUncounted = true;
     try {
       work();
     } finally {
+      this.#isUncounted = false;
       this.#querying = wasQuerying;
       this.#progressed = 0;
       this.#pages = 0;

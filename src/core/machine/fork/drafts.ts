@@ -151,8 +151,8 @@ export class Draft {
       this.#hasCaches = true;
       idle.add(this);
       return answer;
-    } catch (error) {
-      if (!(error instanceof QuorateError)) pool.abandon(error);
+    } catch (thrown) {
+      const error = thrown instanceof QuorateError ? thrown : pool.confine(thrown);
       this.end();
       if (error instanceof NeedsLock && error.reason === 'clock')
         return { kind: 'needs-lock', reason: 'clock' };
@@ -250,11 +250,8 @@ export class Draft {
     this.#hasCaches = false;
     const { pool } = this.#drafts;
     for (const each of [this.#pooled, this.#second]) {
-      if (each === undefined || !pool.isUsable(each)) continue;
-      const { connection } = each;
-      pool.callSqlite(() =>
-        connection.uninterrupted(() => connection.execute('PRAGMA shrink_memory')),
-      );
+      if (each !== undefined && pool.isUsable(each))
+        pool.tidy(each.connection, 'PRAGMA shrink_memory');
     }
   }
 

@@ -121,9 +121,15 @@ it('a transaction whose instance of SQLite is lost or closed says that it was ro
     forks.follow('main.db', { ...lent, loanNumber: lent.loanNumber + 1 }, applied),
   );
   const overflow = (): never => {
-    throw new RangeError('the stack is full');
+    throw new RangeError('Maximum call stack size exceeded');
   };
-  expect(() => client.fork?.run('select 1', 'extension', overflow)).toThrow(RangeError);
+  expect(() => client.fork?.run('select 1', 'extension', overflow)).toThrow(
+    expect.objectContaining({
+      code: 'STATEMENT_TOO_DEEP',
+      outcome: 'rolled-back',
+      retryable: false,
+    }),
+  );
   expect(() => query(followed, 'select * from t7')).toThrow('the transaction was rolled back');
   expect(() => followed.leave()).toThrow('the transaction was rolled back');
   followed.end();

@@ -44,11 +44,12 @@ export class PinnedDatabase {
   use<T>(work: (connection: Connection, run: DirectRun) => T): T {
     const pool = this.#pool;
     const { connection } = this.#pooled;
-    if (connection.closed) throw new QuorateError('CLOSED', 'the node is closed');
+    if (connection.closed && this.#pooled.engine.crash === undefined)
+      throw new QuorateError('CLOSED', 'the node is closed');
     if (!pool.isUsable(this.#pooled)) {
       throw new QuorateError(
         'SNAPSHOT_TOO_OLD',
-        'the snapshot is no longer usable, because the call stack overflowed during a read: take a new snapshot',
+        'the snapshot is no longer usable, because a read has overflowed the call stack or met a defect: take a new snapshot',
         { retryable: true },
       );
     }

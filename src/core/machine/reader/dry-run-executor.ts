@@ -4,6 +4,7 @@ import {
   type DryRunRequest,
   parseDryRun,
 } from '../../../common/migration-rules/index.ts';
+import type { Engine } from '../../engine/index.ts';
 import { PageStore, SlotArena } from '../../pages/index.ts';
 import { dryRunSteps, finish, whyNotOnline } from '../../schema/index.ts';
 import type { RequestLoop } from '../statement/request-loop.ts';
@@ -68,7 +69,7 @@ export class DryRunExecutor {
     const interrupted = guard.hooks.progress ?? (() => false);
     const source = this.#directory.find(job.submit.database) ?? new PageStore(new SlotArena());
     const platform = { engine, clock, limits, interrupted, temporaryFile, whyNotOnline };
-    return dryRunSteps(platform, source, request);
+    return abandoningAfter(engine, dryRunSteps(platform, source, request));
   }
 
   /** Ends a request's dry run, if it has one. */
@@ -82,5 +83,14 @@ export class DryRunExecutor {
 
   close(): void {
     for (const job of [...this.#running.keys()]) this.end(job);
+  }
+}
+
+/** After a crash, SQLite cannot close its temporary files itself. */
+function* abandoningAfter(engine: Engine, steps: Steps): Steps {
+  try {
+    return yield* steps;
+  } finally {
+    engine.abandon();
   }
 }

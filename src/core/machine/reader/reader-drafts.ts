@@ -23,6 +23,7 @@ export class ReaderDrafts {
       module: () => options.module,
       directory: () => options.directory,
       engineBytes,
+      thread: 'reader' as const,
       mustNotWaitForDisk: false,
       // The guard keeps the time limits of this thread.
       run: new DirectRun({ statementMs: 0, nowMs: () => 0 }),

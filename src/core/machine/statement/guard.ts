@@ -8,6 +8,7 @@ import {
   THRESHOLDS,
 } from '../../../common/base/index.ts';
 import { classify, type StatementKind } from '../../../common/sql/index.ts';
+import { requireStack } from '../../../common/wasm/index.ts';
 import type { Connection, ConnectionHooks, Statement } from '../../engine/index.ts';
 import type { RequestFailure, SessionMessage, ToMachine, ToReader } from '../messages.ts';
 import { errorOf, INTERRUPTED } from './failure.ts';
@@ -266,6 +267,8 @@ export class SqlGuard<S extends SqlSession = SqlSession> {
   #progress(mayNest: boolean): boolean {
     const request = this.running;
     if (request === undefined) return false;
+    // SQLite may be deep in a compilation, and an overflow must not interrupt the handling of a message.
+    requireStack();
     const now = this.#clock.now();
     this.#options.drain(now);
     if (this.#since === 0) {

@@ -4,10 +4,10 @@ import {
   Deadlines,
   failureOf,
   IdTable,
-  isError,
   LIMITS,
   type Limits,
   type Port,
+  SQLITE,
   type Tenant,
   THRESHOLDS,
   type Timer,
@@ -27,6 +27,7 @@ import type {
   SessionMessage,
   Submit,
 } from '../messages.ts';
+import { ExceptionHandler } from './exception-handler.ts';
 import { INTERRUPTED, TIMED_OUT } from './failure.ts';
 import { type GuardOptions, SqlGuard } from './guard.ts';
 import { RoundRobin } from './round-robin.ts';
@@ -52,6 +53,7 @@ export interface LoopOptions extends EngineOptions {
  */
 export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | undefined }> {
   abstract readonly port: Pick<Port<FromReader, never>, 'post'>;
+  abstract readonly thread: 'sql' | 'reader';
   readonly #options: LoopOptions;
   readonly clock: Clock;
   readonly limits: Limits;
@@ -76,8 +78,10 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   readonly #paused = new Set<SqlJob<S>>();
   readonly #roundRobin = new RoundRobin();
   readonly #timers = new Set<Timer>();
+  protected readonly exceptions: ExceptionHandler<SqlJob<S>> = new ExceptionHandler(this);
   #inCycle = false;
-  protected isDead = false;
+  /** Only this class and its subclasses change it. */
+  isDead = false;
 
   constructor(
     options: LoopOptions,
@@ -91,12 +95,12 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
     this.limits = { ...LIMITS, ...limits };
     this.guard = new SqlGuard({
       clock,
-      drain: (now) => this.poll(now),
+      drain: (now) => this.exceptions.inHook(() => this.poll(now)),
       statementMs,
       deferred: this.#controlMessages,
       serveOthers: () => {
         this.#wakePaused();
-        this.serveOthers();
+        this.exceptions.inHook(() => this.serveOthers());
       },
       defaultLimitMs: this.limits.transactionTotalMs,
       mayExceedDefaultLimit,
@@ -116,6 +120,8 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   protected abstract serveOthers(): void;
   /** Drops all connections before the SQLite instance is replaced. Returns false if a session still needs one. */
   protected abstract releaseEngine(): boolean;
+  abstract isDamageContained(): boolean;
+  abstract endLostWork(unwound: readonly SqlJob<S>[], error: unknown): void;
   protected abstract newSession(id: number): S;
   /** Rolls back the transaction of a session, and takes its connection away. */
   protected abstract leave(session: S): void;
@@ -136,21 +142,26 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
       return;
     }
     this.#inCycle = true;
-    try {
-      action?.();
-      this.runUntilIdle();
-    } catch (error) {
-      this.die(error);
-    }
+    let isIdle = this.#work(action);
+    while (!isIdle && !this.isDead) isIdle = this.#work();
     this.#inCycle = false;
   }
 
-  /** Called for an exception that nobody has caught, which means that an invariant is broken. */
-  protected die(error: unknown): void {
+  /** Returns false if an exception has ended the work early. */
+  #work(action?: () => void): boolean {
+    try {
+      action?.();
+      this.runUntilIdle();
+      return true;
+    } catch (error) {
+      this.exceptions.handle(error);
+      return false;
+    }
+  }
+
+  halt(): void {
     this.isDead = true;
     this.guard.stopAll('closed');
-    const message = isError(error) ? `${error.message}\n${error.stack ?? ''}` : `${error}`;
-    this.port.post({ kind: 'fatal', message });
   }
 
   /** Like `Clock.after`, but work that the callback unblocks runs right after it (see `runCycle`). */
@@ -190,6 +201,10 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
   #replaceEngine(): void {
     if (!this.releaseEngine()) return;
     this.engine.closeAll();
+    this.startEngine();
+  }
+
+  startEngine(): void {
     this.engine = this.newEngine();
     this.limitEngine();
   }
@@ -201,6 +216,11 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
     this.isDead = true;
     for (const timer of this.#timers) timer.cancel();
     this.engine.closeAll();
+  }
+
+  *allSessions(): Iterable<S> {
+    yield* this.sessions.values();
+    for (const { session } of this.jobs.values()) if (session.id === 0) yield session;
   }
 
   protected enqueue(message: SessionMessage): void {
@@ -310,6 +330,16 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
     this.#paused.delete(job);
     const startedAt = this.clock.now();
     try {
+      this.#runQuantum(job, startedAt);
+    } catch (error) {
+      this.exceptions.unwound.push(job);
+      throw error;
+    }
+    this.#roundRobin.charge(job.submit, this.clock.now() - startedAt);
+  }
+
+  #runQuantum(job: SqlJob<S>, startedAt: number): void {
+    try {
       while (!job.done && this.advance(job)) {
         if (job.cursor?.sql === undefined) continue;
         if (!THRESHOLDS.quantumMs.isReachedBy(this.clock.now() - startedAt)) continue;
@@ -318,13 +348,14 @@ export abstract class RequestLoop<S extends SqlSession & { current: SqlJob<S> | 
         break;
       }
     } catch (error) {
+      if (this.engine.crash !== undefined) throw error;
       this.stepFailed(job, failureOf(error));
     }
-    this.#roundRobin.charge(job.submit, this.clock.now() - startedAt);
   }
 
   protected stepFailed(job: SqlJob<S>, reason: RequestFailure): void {
-    this.fail(job, job.withStatementIndex(reason));
+    const stopped = reason.rawCode === SQLITE.INTERRUPT ? this.guard.whyStopped(job) : undefined;
+    this.fail(job, job.withStatementIndex(stopped ?? reason));
   }
 
   /** Resumes a request after other work has had a chance to run; always returns false. */

@@ -109,11 +109,6 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
     }
   }
 
-  *allSessions(): Iterable<WriterSession> {
-    yield* this.sessions.values();
-    for (const { session } of this.jobs.values()) if (session.id === 0) yield session;
-  }
-
   /** Returns the database with this name, and creates it if it does not exist. */
   database(name: string): MachineDatabase {
     const known = this.databases.get(name);

@@ -1,5 +1,6 @@
 import {
   assert,
+  failureOf,
   type LogIndex,
   logIndex,
   must,
@@ -108,6 +109,8 @@ export class ConsensusTransaction {
   #fork: Fork | undefined;
   /** The database version that the transaction's answers have seen. */
   #observed: Observed | undefined;
+  /** What the client is told if the transaction is aborted. */
+  #abortReason: RequestFailure = failures.TRANSACTION_GIVEN_UP;
 
   constructor(context: RequestContext, session: TransactionSession) {
     this.#context = context;
@@ -209,7 +212,7 @@ export class ConsensusTransaction {
 
   #abort(pending: TransactionRequest): void {
     this.#session.giveUp(true);
-    pending.fail(failures.TRANSACTION_GIVEN_UP);
+    pending.fail(this.#abortReason);
   }
 
   #run(pending: TransactionRequest): void {
@@ -275,6 +278,8 @@ export class ConsensusTransaction {
       return call();
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
+      // A statement that has met a defect would meet it again.
+      if (!error.retryable) this.#abortReason = failureOf(error);
       return 'lost';
     }
   }

@@ -48,6 +48,13 @@ export const SESSION_ENDED = failure(
   SAFE_TO_RETRY,
 );
 
+/** The same, after the SQL thread has replaced its instance of SQLite. */
+export const SESSION_DISPLACED = failure(
+  'TX_ABORTED',
+  'this transaction or dedicated connection has ended, because the node had to replace its instance of SQLite; open a new one',
+  SAFE_TO_RETRY,
+);
+
 /** Nothing was executed, because the request's transaction has ended. This does not say whether it committed. */
 export const NO_TRANSACTION = failure(
   'TX_CLOSED',

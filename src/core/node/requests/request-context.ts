@@ -18,6 +18,7 @@ import type { NodeRequest, RequestFailure, RunningRequest } from '../contract.ts
 import type { LocalData } from '../local-data.ts';
 import type { ReadIndex } from '../read-index.ts';
 import type { Gate } from './answer-gate.ts';
+import type { Culprit } from './culprit.ts';
 import { DraftPlaces } from './drafts/draft-places.ts';
 import type { SealTracker } from './seal-tracker.ts';
 import { ReadBatcher, ShortReads } from './short-reads.ts';
@@ -78,6 +79,8 @@ export class RequestContext {
   readonly scriptBytes = new TenantLimit(32 * LIMITS.concurrentBytes);
   readonly idUses = new IdUses();
   readonly contention = new Contention();
+  /** Set if the node stops because of a request. */
+  culprit: Culprit | undefined;
 
   constructor(node: RequestNode, sessions: ReadonlyMap<number, ActiveSession>) {
     const { clock, machine, readers, shortReader, forcedPaths } = node.options;

@@ -1,0 +1,31 @@
+import { isKeyedRetry } from '../compat/requests/keyed-retry.ts';
+import type { Caller, NodeRequest, RequestFailure } from '../contract.ts';
+
+/** How long a node that stops at a statement keeps its connections, so that the client gets its final errors, in ms. */
+export const LAST_ANSWERS_MS = 500;
+
+interface Request {
+  readonly request: NodeRequest;
+  readonly session: object | undefined;
+  readonly caller: Caller | undefined;
+}
+
+/**
+ * The request at which the SQL thread has died. It gets a final error, and so do the requests that its client sends because
+ * of that error, such as an ORM's ROLLBACK TO. After a retryable one, the client would take the statement to the next leader (M40).
+ */
+export class Culprit {
+  readonly request: Request;
+  readonly failure: RequestFailure;
+
+  constructor(request: Request, failure: RequestFailure) {
+    this.request = request;
+    this.failure = failure;
+  }
+
+  isFollowedBy({ request, session, caller }: Request): boolean {
+    const first = this.request;
+    if (session !== undefined && session === first.session) return true;
+    return caller === first.caller && isKeyedRetry(first.request, request);
+  }
+}
