@@ -8,8 +8,13 @@ import { type Client, createClient } from '../../dist/adapters/libsql/index.js';
 import { PrismaQuorate } from '../../dist/adapters/prisma/index.js';
 import { sqlite3 } from '../../dist/adapters/sqlite3/index.js';
 import { typeormDriver } from '../../dist/adapters/typeorm/index.js';
-import type { QuorateNode } from '../../dist/index.js';
-import { type Answer, type Api, type ApiSession, WithOwnTransactions } from './api.ts';
+import {
+  type Answer,
+  type Api,
+  type ApiSession,
+  type DatabaseSource,
+  WithOwnTransactions,
+} from './api.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -22,7 +27,7 @@ function libsqlRun(place: Pick<Client, 'execute'>): ApiSession['run'] {
   };
 }
 
-async function openLibsql(node: QuorateNode, name: string): Promise<ApiSession> {
+async function openLibsql(node: DatabaseSource, name: string): Promise<ApiSession> {
   const client = createClient({ database: node.database(name) });
   const outside = { run: libsqlRun(client), close: async () => client.close() };
   return new WithOwnTransactions(outside, async () => {
@@ -38,10 +43,10 @@ function knexRun(place: Knex): ApiSession['run'] {
   };
 }
 
-const knexOf = (node: QuorateNode, name: string): Knex =>
+const knexOf = (node: DatabaseSource, name: string): Knex =>
   createKnex({ client: quorateClient({ database: node.database(name) }) });
 
-async function openKnex(node: QuorateNode, name: string): Promise<ApiSession> {
+async function openKnex(node: DatabaseSource, name: string): Promise<ApiSession> {
   const knex = knexOf(node, name);
   const outside = { run: knexRun(knex), close: () => knex.destroy() };
   return new WithOwnTransactions(outside, async () => {
@@ -70,7 +75,7 @@ function kyselyRun(place: Pick<Kysely<unknown>, 'executeQuery'>): ApiSession['ru
   };
 }
 
-async function openKysely(node: QuorateNode, name: string): Promise<ApiSession> {
+async function openKysely(node: DatabaseSource, name: string): Promise<ApiSession> {
   const kysely = new Kysely({ dialect: new QuorateDialect({ database: node.database(name) }) });
   const outside = { run: kyselyRun(kysely), close: () => kysely.destroy() };
   return new WithOwnTransactions(outside, async () => {
@@ -84,7 +89,7 @@ async function openKysely(node: QuorateNode, name: string): Promise<ApiSession> 
 }
 
 /** Everything on one connection of Kysely, with BEGIN as a text. */
-async function openKyselyConnection(node: QuorateNode, name: string): Promise<ApiSession> {
+async function openKyselyConnection(node: DatabaseSource, name: string): Promise<ApiSession> {
   const kysely = new Kysely({ dialect: new QuorateDialect({ database: node.database(name) }) });
   let leave = (): void => undefined;
   const left = new Promise<void>((resolve) => {
@@ -107,7 +112,7 @@ async function openKyselyConnection(node: QuorateNode, name: string): Promise<Ap
 
 const COLUMNS = /^(?:select|with|pragma)|returning/;
 
-async function openPrisma(node: QuorateNode, name: string): Promise<ApiSession> {
+async function openPrisma(node: DatabaseSource, name: string): Promise<ApiSession> {
   const adapter = await new PrismaQuorate({ database: node.database(name) }).connect();
   const runOf =
     (place: Pick<typeof adapter, 'queryRaw' | 'executeRaw'>): ApiSession['run'] =>
@@ -124,7 +129,7 @@ async function openPrisma(node: QuorateNode, name: string): Promise<ApiSession> 
   });
 }
 
-async function openTypeorm(node: QuorateNode, name: string): Promise<ApiSession> {
+async function openTypeorm(node: DatabaseSource, name: string): Promise<ApiSession> {
   const connection = await typeormDriver({
     database: node.database(name),
   }).openDatabaseAsync();
@@ -138,7 +143,7 @@ async function openTypeorm(node: QuorateNode, name: string): Promise<ApiSession>
   };
 }
 
-async function openSqlite3(node: QuorateNode, name: string): Promise<ApiSession> {
+async function openSqlite3(node: DatabaseSource, name: string): Promise<ApiSession> {
   const { Database } = sqlite3({ database: node.database(name) });
   const connection = new Database('quorate');
   return {
@@ -153,7 +158,7 @@ async function openSqlite3(node: QuorateNode, name: string): Promise<ApiSession>
   };
 }
 
-async function openDb0(node: QuorateNode, name: string): Promise<ApiSession> {
+async function openDb0(node: DatabaseSource, name: string): Promise<ApiSession> {
   const connector = quorateConnector({ database: node.database(name) });
   return {
     run: async (sql) => {
@@ -164,7 +169,7 @@ async function openDb0(node: QuorateNode, name: string): Promise<ApiSession> {
   };
 }
 
-export function adapterApis(node: QuorateNode): readonly Api[] {
+export function adapterApis(node: DatabaseSource): readonly Api[] {
   const apis = {
     'quorate/libsql': openLibsql,
     Knex: openKnex,

@@ -1,4 +1,10 @@
 // What every way to a database has in common for a program that sends one statement after another.
+import type { Database, Row } from '../../dist/index.js';
+
+/** An embedded node, or a client that connects to one. */
+export interface DatabaseSource {
+  database(name: string): Database<Row>;
+}
 
 export interface Answer {
   readonly columns?: readonly string[] | undefined;

@@ -1,63 +1,47 @@
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  type Database,
-  type Executor,
-  type QuorateNode,
-  type Row,
-  startNode,
-} from '../../dist/index.js';
+import { afterAll, expect, test } from 'vitest';
+import type { Executor, Row } from '../../dist/index.js';
 import { longTest } from '../support/long-test.ts';
-import { IS_SEARCH, runsOr } from '../support/seeds.ts';
-import { directoryForFile } from '../support/temporary-directory.ts';
+import { FIRST_SEED, IS_BRIEF, IS_SEARCH, runsOr } from '../support/seeds.ts';
 import { adapterApis } from './adapters.ts';
-import type { Api } from './api.ts';
 import { compare } from './comparison.ts';
 import { interrupt, kinds, limits } from './interruptions.ts';
-import { nativeApis } from './native.ts';
 import { program } from './programs.ts';
-import { protocolApis } from './protocols.ts';
 import { loadSqlite } from './sqlite.ts';
+import { ENTRANCES, Target } from './target.ts';
 import { compareTexts, WAYS } from './texts.ts';
 
-const [NODE, HTTP] = ['127.0.0.1:9761', '127.0.0.1:9762'];
-/** For a longer search: QUORATE_RUNS=10000 npx vitest run test/apis/apis */
-const parameters = { numRuns: runsOr(60, 12) };
-const TIME = 60_000 + parameters.numRuns * 1_000;
+/** Programs for each cluster. For a longer search: QUORATE_RUNS=5000 npx vitest run test/apis/apis */
+const RUNS = runsOr(30, 12);
+const TIME = 60_000 + RUNS * 1_000;
 
-const dir = directoryForFile('apis');
-let node: QuorateNode;
-let last = 0;
-const fresh = (): Database<Row> => node.database(`d${++last}`);
+await loadSqlite();
+/** One of two consecutive seeds has production's settings. */
+const targets = (IS_BRIEF ? [FIRST_SEED] : [FIRST_SEED, FIRST_SEED + 1]).map(
+  (seed) => new Target(seed, IS_BRIEF ? 40 : 140),
+);
+const [first] = targets;
+const entrances = fc.constantFrom(...ENTRANCES);
 /** How many programs ran in which way, and which refusals they met. */
 const counts = new Map<string, number>();
 const count = (what: string): void => void counts.set(what, (counts.get(what) ?? 0) + 1);
 
-beforeAll(async () => {
-  await loadSqlite();
-  node = await startNode({ dir, address: NODE, http: { address: HTTP }, log: () => undefined });
-  await node.ready();
-});
-
-afterAll(async () => {
-  await node.close();
+afterAll(() => {
   if (IS_SEARCH) console.log(Object.fromEntries(counts));
 });
 
-test(
-  'every API answers and stores what SQLite does, or refuses it with a code',
-  async () => {
-    const all = [...nativeApis(node), ...protocolApis(NODE, HTTP), ...adapterApis(node)];
-    const apis = new Map<string, Api>(all.map((api) => [api.name, api]));
-    const name = fc.constantFrom(...apis.keys());
+test.each(targets)(
+  'every API answers and stores what SQLite does, or refuses it with a code: seed $seed',
+  async (target) => {
     await fc.assert(
-      fc.asyncProperty(name, program, async (through, statements) => {
-        count(through);
-        const api = apis.get(through);
-        expect(api).toBeDefined();
-        if (api !== undefined) await compare(api, fresh(), statements, count);
+      fc.asyncProperty(fc.nat(), entrances, program, async (number, entrance, statements) => {
+        const database = await target.withSchema(entrance);
+        const apis = target.apis(entrance);
+        const api = apis[number % apis.length];
+        count(api.name);
+        await compare(api, database, statements, count);
       }),
-      parameters,
+      { numRuns: RUNS, seed: target.seed },
     );
   },
   TIME,
@@ -66,17 +50,22 @@ test(
 longTest(
   'BEGIN IMMEDIATE in an open transaction is refused through every interface, as by SQLite',
   async () => {
-    for (const api of [...nativeApis(node), ...protocolApis(NODE, HTTP), ...adapterApis(node)]) {
-      await compare(api, fresh(), ['begin', 'begin immediate', 'commit'], count);
+    for (const api of first.apis('member')) {
+      await compare(
+        api,
+        await first.withSchema('member'),
+        ['begin', 'begin immediate', 'commit'],
+        count,
+      );
     }
   },
 );
 
 test('OR FAIL keeps the earlier rows through every adapter, unless it settles a lone statement', async () => {
   const update = "update or fail parent set name = 'd' where id >= 1";
-  for (const api of adapterApis(node)) {
-    await compare(api, fresh(), [update], count);
-    await compare(api, fresh(), ['begin', update, 'commit'], count);
+  for (const api of adapterApis(first.through('member'))) {
+    await compare(api, await first.withSchema('member'), [update], count);
+    await compare(api, await first.withSchema('member'), ['begin', update, 'commit'], count);
   }
 });
 
@@ -91,9 +80,9 @@ const MISSING = [
 longTest(
   "a missing column in double quotes is not read as a string, except for dqlite's own clients and quorate/sqlite3",
   async () => {
-    for (const api of [...nativeApis(node), ...protocolApis(NODE, HTTP), ...adapterApis(node)]) {
+    for (const api of first.apis('member')) {
       const isLenient = api.name === 'dqlite' || api.name === 'quorate/sqlite3';
-      const db = fresh();
+      const db = first.empty();
       await db.executeMultiple(
         `create table item (id integer primary key, name); insert into item (name) values ('lamp'), ('desk')`,
       );
@@ -119,7 +108,7 @@ longTest(
 );
 
 test('a missing column is not read as a string in local reads, prepared statements and scripts either', async () => {
-  const db = fresh();
+  const db = first.empty();
   await db.execute('create table item (name)');
   const [, , , query] = MISSING;
   const message = 'no such column: "missing"';
@@ -136,7 +125,7 @@ test('a missing column is not read as a string in local reads, prepared statemen
 });
 
 test('lastInsertRowid is the row that the statement has inserted, never one of another statement', async () => {
-  const db = fresh();
+  const db = first.empty();
   await db.executeMultiple(`create table log (id integer primary key, ref); insert into log values (70, 0);
     create table item (id integer primary key, name unique, n); insert into item values (1, 'a', 0);
     create table word (w primary key) without rowid;
@@ -186,29 +175,40 @@ test('lastInsertRowid is the row that the statement has inserted, never one of a
   expect((await db.query('select ref from log order by id desc limit 1'))[0].ref).toBe(4);
 });
 
-test(
-  'several statements in one call do what SQLite does with them, one after another',
-  async () => {
+test.each(targets)(
+  'several statements in one call do what SQLite does with them, one after another: seed $seed',
+  async (target) => {
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom(...WAYS), program, async (way, statements) => {
-        count(way);
-        await compareTexts(fresh(), way, statements, count);
-      }),
-      parameters,
+      fc.asyncProperty(
+        fc.constantFrom(...WAYS),
+        entrances,
+        program,
+        async (way, entrance, statements) => {
+          count(way);
+          await compareTexts(await target.withSchema(entrance), way, statements, count);
+        },
+      ),
+      { numRuns: RUNS, seed: target.seed },
     );
   },
   TIME,
 );
 
-longTest(
-  'a call that is given up is right about its outcome, and hurts no later one',
-  async () => {
+longTest.each(targets)(
+  'a call that is given up is right about its outcome, and hurts no later one: seed $seed',
+  async (target) => {
     await fc.assert(
-      fc.asyncProperty(kinds, program, limits, async (kind, statements, givenUp) => {
-        count(`${kind}, given up`);
-        await interrupt(fresh(), kind, statements, givenUp, count);
-      }),
-      parameters,
+      fc.asyncProperty(
+        kinds,
+        entrances,
+        program,
+        limits,
+        async (kind, entrance, statements, givenUp) => {
+          count(`${kind}, given up`);
+          await interrupt(await target.withSchema(entrance), kind, statements, givenUp, count);
+        },
+      ),
+      { numRuns: RUNS, seed: target.seed },
     );
   },
   TIME,

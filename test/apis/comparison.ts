@@ -1,4 +1,5 @@
 // Runs a program through an API and on SQLite itself: what it is answered, and what is stored in the end, must be equal, or refused with a code.
+import { createHash } from 'node:crypto';
 import type { Database, Row } from '../../dist/index.js';
 import type { Answer, Api, ApiSession } from './api.ts';
 import { SCHEMA } from './programs.ts';
@@ -36,6 +37,9 @@ const isRefusal = ({ code }: Failure): boolean => !code.startsWith('SQLITE_');
 
 function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value);
+  // A large text would drown the message of a failure.
+  if (typeof value === 'string' && value.length > 1_000)
+    return `${value.length} characters, ${createHash('md5').update(value).digest('hex')}`;
   return value instanceof Uint8Array ? Buffer.from(value).toString('hex') : value;
 }
 
@@ -72,7 +76,7 @@ export async function contentOf(
 ): Promise<string> {
   const lines: string[] = [];
   const schema = await run(
-    "select name, type, sql from sqlite_schema where name not like 'sqlite%' and name <> '__quorate_key_marker' order by name",
+    "select name, type, sql from sqlite_schema where name not like 'sqlite%' and name not glob '__quorate_*' order by name",
   );
   for (const [name, type, sql] of schema) {
     lines.push(`${sql}`);
@@ -131,7 +135,7 @@ async function step(
   return undefined;
 }
 
-/** Throws an error that tells where API and SQLite differ. `database` is a new one; `count` gets the codes of refusals. */
+/** Throws an error that tells where API and SQLite differ. `database` has `SCHEMA`; `count` gets the codes of refusals. */
 export async function compare(
   api: Api,
   database: Database<Row>,
@@ -139,7 +143,6 @@ export async function compare(
   count: (refusal: string) => void = () => undefined,
 ): Promise<void> {
   const sqlite = new PlainSqlite(api.sparesOthers);
-  await database.batch(SCHEMA);
   for (const sql of SCHEMA) sqlite.run(sql);
   const session = await api.open(database.name);
   const done: string[] = [];

@@ -76,7 +76,7 @@ class Expected {
   }
 }
 
-/** Runs a program and throws when an error was wrong about its outcome. */
+/** Runs a program and throws when an error was wrong about its outcome. `database` has `SCHEMA`. */
 export async function interrupt(
   database: Database<Row>,
   kind: Kind,
@@ -84,7 +84,6 @@ export async function interrupt(
   givenUp: readonly Limit[],
   count: (code: string) => void = () => undefined,
 ): Promise<void> {
-  await database.batch(SCHEMA);
   const expected = new Expected();
   const log: string[] = [];
   const home = kind.startsWith('connection') ? await database.connection() : database;

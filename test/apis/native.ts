@@ -1,6 +1,12 @@
 // The calls of the package itself.
-import type { Executor, QuorateNode, Row, Transaction } from '../../dist/index.js';
-import { type Answer, type Api, type OwnTransaction, WithOwnTransactions } from './api.ts';
+import type { Executor, Row, Transaction } from '../../dist/index.js';
+import {
+  type Answer,
+  type Api,
+  type DatabaseSource,
+  type OwnTransaction,
+  WithOwnTransactions,
+} from './api.ts';
 
 type Place = Pick<Executor<Row>, 'execute' | 'stream' | 'batch'>;
 
@@ -40,7 +46,7 @@ const own = (run: (place: Place) => OwnTransaction['run'], tx: Transaction): Own
 });
 
 /** Single calls, calls on a connection, and both with transactions of the API. */
-export function nativeApis(node: QuorateNode): readonly Api[] {
+export function nativeApis(node: DatabaseSource): readonly Api[] {
   const ways = { execute, named, stream, batch };
   return Object.entries(ways).flatMap(([way, run]) => {
     const isAtomic = way === 'batch';

@@ -1,5 +1,6 @@
 // Programs as people write them: statements in any order, with transactions, savepoints, settings, and tables that are built anew.
 import fc from 'fast-check';
+import { LARGE_TEXT } from '../support/settings/large-text.ts';
 
 export const SCHEMA: readonly string[] = [
   'create table parent (id integer primary key, name text not null unique, colour text)',
@@ -7,10 +8,11 @@ export const SCHEMA: readonly string[] = [
   'create table note (id integer primary key, text, stars integer check (stars < 5))',
   'create table shelf (id integer primary key, name)',
   'create table place (id integer primary key, shelf_id integer references shelf (id) deferrable initially deferred)',
-  "insert into parent (name, colour) values ('a', 'red'), ('b', 'blue'), ('c', null)",
+  `insert into parent (name, colour) values ('a', 'red'), ('b', ${LARGE_TEXT}), ('c', null)`,
   'insert into child (parent_id) values (1), (1), (2), (3)',
-  "insert into note (text, stars) values ('first', 1), ('second', 2)",
+  `insert into note (text, stars) values ('first', 1), (${LARGE_TEXT}, 2)`,
 ];
+export const TABLES: readonly string[] = ['parent', 'child', 'note', 'shelf', 'place'];
 
 const name = fc.constantFrom('a', 'b', 'c', 'd', 'e', 'f');
 const id = fc.integer({ min: 1, max: 6 });

@@ -8,6 +8,7 @@ import {
   encodeClientRequest,
   RowSetReader,
 } from '../../src/common/wire/index.ts';
+import { type Credentials, httpRequest } from '../support/launch/http-request.js';
 import { RawClient } from '../support/raw-client.ts';
 import type { Answer, Api } from './api.ts';
 
@@ -41,20 +42,20 @@ const failed = ({ message, code }: HranaError): Error =>
   Object.assign(new Error(message), { code });
 
 /** Requests over HTTP: each on a stream of its own, or all on one. */
-function httpApi(name: string, address: string, keeps: boolean): Api {
+function httpApi(name: string, address: string, credentials: Credentials, keeps: boolean): Api {
   return {
     name,
     sparesOthers: true,
     open: async (database) => {
       let baton: string | null = null;
       const send = async (...requests: readonly object[]) => {
-        const response = await fetch(`http://${address}/${database}/v3/pipeline`, {
-          method: 'POST',
+        const response = await httpRequest(`${address}/${database}/v3/pipeline`, {
+          ...credentials,
           body: JSON.stringify({ baton, requests }),
         });
         // biome-ignore lint/suspicious/noExplicitAny: whatever came
-        const body: any = await response.json();
-        if (!response.ok) throw failed(body);
+        const body: any = JSON.parse(response.text);
+        if (response.status !== 200) throw failed(body);
         baton = body.baton;
         return body.results;
       };
@@ -74,12 +75,12 @@ function httpApi(name: string, address: string, keeps: boolean): Api {
 }
 
 /** One stream over a WebSocket. */
-function socketApi(address: string): Api {
+function socketApi(address: string, { tls, token }: Credentials): Api {
   return {
     name: 'WebSocket',
     sparesOthers: true,
     open: async (database) => {
-      const socket = new WebSocket(`ws://${address}/${database}`, 'hrana3');
+      const socket = new WebSocket(`${tls ? 'wss' : 'ws'}://${address}/${database}`, 'hrana3', tls);
       const heard = new Map<number, (message: Record<string, never>) => void>();
       await new Promise<void>((resolve, reject) => {
         socket.on('error', reject);
@@ -88,7 +89,7 @@ function socketApi(address: string): Api {
           if (message.type === 'hello_ok') resolve();
           else heard.get(message.request_id)?.(message);
         });
-        socket.on('open', () => socket.send('{"type":"hello","jwt":null}'));
+        socket.on('open', () => socket.send(JSON.stringify({ type: 'hello', jwt: token ?? null })));
       });
       let last = 0;
       const ask = async (request: object): Promise<{ readonly result: HranaResult }> => {
@@ -127,11 +128,11 @@ const REFUSED = 'PRAGMA foreign_keys = OFF has no effect inside a transaction';
 const NO_COLUMNS = 'not an error';
 
 /** dqlite's protocol, as go-dqlite and the C client speak it. */
-function dqliteApi(address: string): Api {
+function dqliteApi(address: string, tls: Credentials['tls']): Api {
   return {
     name: 'dqlite',
     open: async (database) => {
-      const client = await RawClient.connect(address);
+      const client = await RawClient.connect(address, tls);
       client.send(Uint8Array.of(1, 0, 0, 0, 0, 0, 0, 0));
       const next = async (afterQuery: boolean): Promise<ClientResponse> => {
         const message = await client.next();
@@ -176,11 +177,17 @@ function dqliteApi(address: string): Api {
   };
 }
 
-export function protocolApis(node: string, http: string): readonly Api[] {
+/** dqlite's protocol has no tokens, so with TLS its client needs `certificate`. */
+export function protocolApis(
+  node: string,
+  http: string,
+  credentials: Credentials = {},
+  certificate?: Credentials['tls'],
+): readonly Api[] {
   return [
-    httpApi('HTTP, single calls', http, false),
-    httpApi('HTTP, one stream', http, true),
-    socketApi(http),
-    dqliteApi(node),
+    httpApi('HTTP, single calls', http, credentials, false),
+    httpApi('HTTP, one stream', http, credentials, true),
+    socketApi(http, credentials),
+    dqliteApi(node, certificate),
   ];
 }

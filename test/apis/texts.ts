@@ -37,7 +37,7 @@ function expect(sqlite: PlainSqlite, sql: string, fails: boolean): void {
   throw new Error(`${sql}: SQLite says ${reason ?? 'that it works'}`);
 }
 
-/** Throws an error that tells where the call and SQLite differ. */
+/** Throws an error that tells where the call and SQLite differ. `database` has `SCHEMA`. */
 export async function compareTexts(
   database: Database<Row>,
   way: Way,
@@ -45,7 +45,6 @@ export async function compareTexts(
   count: (refusal: string) => void = () => undefined,
 ): Promise<void> {
   const sqlite = new PlainSqlite();
-  await database.batch(SCHEMA);
   for (const sql of SCHEMA) sqlite.run(sql);
   const isScript = way.endsWith('Multiple');
   const failure = await send(database, way, texts).then(

@@ -1,15 +1,8 @@
 // Transactions as few people write them. They run on the thread of the program, on that of consensus or on the SQL thread, and nobody can tell.
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  connect,
-  type Database,
-  type QuorateNode,
-  type Row,
-  startNode,
-  type Transaction,
-} from '../../dist/index.js';
-import { freePort } from '../support/processes/processes.ts';
-import { directoryForFile } from '../support/temporary-directory.ts';
+import { beforeAll, expect, test } from 'vitest';
+import { connect, type Database, type Row, type Transaction } from '../../dist/index.js';
+import { FIRST_SEED } from '../support/seeds.ts';
+import { OPTIONS_ONLY, SeededCluster } from '../support/settings/seeded-cluster.ts';
 import { SCHEMA } from './programs.ts';
 
 const SETUP = `
@@ -167,19 +160,10 @@ const PROGRAMS: Readonly<Record<string, Program>> = {
   },
 };
 
-const dir = directoryForFile('transactions');
-let node: QuorateNode;
+const cluster = new SeededCluster(FIRST_SEED, { fixed: OPTIONS_ONLY });
 let last = 0;
 
-beforeAll(async () => {
-  const address = `127.0.0.1:${await freePort()}`;
-  node = await startNode({ dir, address, log: () => undefined });
-  await node.ready();
-});
-
-afterAll(async () => {
-  await node.close({ handover: false });
-});
+beforeAll(() => cluster.prepare());
 
 function shown(value: unknown): string {
   return JSON.stringify(value, (_key, each) => {
@@ -216,9 +200,13 @@ test.each(Object.entries(PROGRAMS))(
   async (_name, program) => {
     const name = (): string => `t${++last}`;
     // No other thread runs pragmas.
-    const expected = await play(node.database(name()), program, 'pragma table_info(author)');
-    expect(await play(node.database(name()), program)).toEqual(expected);
-    const remote = connect({ servers: [node.address], database: name() });
+    const expected = await play(
+      cluster.member.database(name()),
+      program,
+      'pragma table_info(author)',
+    );
+    expect(await play(cluster.member.database(name()), program)).toEqual(expected);
+    const remote = connect({ ...cluster.access, database: name() });
     expect(await play(remote, program)).toEqual(expected);
     await remote.close();
   },
@@ -248,7 +236,7 @@ test.each([
   "insert into note (text, stars) values ('new', 1)",
   'select * from note where id = 1',
 ])('on the tables of generated programs, the program itself runs: %s', async (sql) => {
-  const db = node.database(`t${++last}`);
+  const db = cluster.member.database(`t${++last}`);
   for (const each of SCHEMA) await db.execute(each);
   // In between the event loop has its turn, on a busy machine after each statement.
   await expect.poll(() => answeredHere(db, sql)).toBeGreaterThan(0);

@@ -12,6 +12,9 @@ export const IS_SEARCH = QUORATE_RUNS !== undefined;
 /** Whether this is `npm test`. The oracles that vitest.config.ts lists run briefly there, and in full in the long tier. */
 export const IS_SHORT_TIER = TEST_TIER === 'short';
 
+/** Whether only the quickest cases run: in `npm test`, unless it is a search. */
+export const IS_BRIEF = IS_SHORT_TIER && !IS_SEARCH;
+
 /** Returns the length of a test: its number of seeds or rounds, never a duration. */
 export function runsOr(usual: number, short = usual): number {
   return Number(QUORATE_RUNS ?? (IS_SHORT_TIER ? short : usual));
