@@ -2,7 +2,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { sqliteTable, text } from 'drizzle-orm/sqlite-core';
 import createKnex from 'knex';
 import { Kysely, Migrator, sql } from 'kysely';
-import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { drizzle } from '../../dist/adapters/drizzle/index.js';
 import { quorateClient } from '../../dist/adapters/knex/index.js';
 import { QuorateDialect } from '../../dist/adapters/kysely/index.js';
@@ -16,7 +16,7 @@ import {
   type StatementEvent,
   sqlMigration,
 } from '../../dist/index.js';
-import { startTestNode } from '../../test/support/adapters/test-node.ts';
+import { nodeForFile } from '../../test/support/adapters/test-node.ts';
 import { longTest } from '../../test/support/long-test.ts';
 import { withResolvers } from '../common/base/index.ts';
 
@@ -28,16 +28,13 @@ const READ = 'select n from counter';
 const ADD = 'update counter set n = n + 1';
 const KEYS = ['a', 'b', 'c', 'd'];
 
-const node = await startTestNode();
-afterAll(() => node.close());
+const { node, access } = await nodeForFile();
 let databases = 0;
 
 /** Returns a new database, and the reasons for which its transactions take the write lock. */
 async function openShop(isRemote = false): Promise<{ database: Database; locks: string[] }> {
   const name = `shop-${databases++}`;
-  const database = isRemote
-    ? connect({ servers: [node.address], database: name })
-    : node.database(name);
+  const database = isRemote ? connect({ ...access, database: name }) : node.database(name);
   await database.executeMultiple(`create table item (id text primary key);
     create table line (id integer primary key, item text);
     create table counter (n); insert into counter values (0)`);
@@ -303,7 +300,7 @@ longTest(
     const release = async (count: number): Promise<Database> => {
       const migrations = defineMigrations({ entries: entries.slice(0, count) });
       const schema = { migrations, release: String(count) };
-      const database = connect({ servers: [node.address], database: 'renamed', schema });
+      const database = connect({ ...access, database: 'renamed', schema });
       onTestFinished(() => database.close());
       await database.schema?.ready();
       return database;

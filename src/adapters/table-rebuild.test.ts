@@ -2,7 +2,7 @@ import sqliteAsItIs from '@sqlite.org/sqlite-wasm';
 import { sql } from 'drizzle-orm';
 import createKnex, { type Knex } from 'knex';
 import { CompiledQuery, Kysely, Migrator } from 'kysely';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { quorateConnector } from '../../dist/adapters/db0/index.js';
 import { drizzle } from '../../dist/adapters/drizzle/index.js';
 import { quorateClient } from '../../dist/adapters/knex/index.js';
@@ -10,8 +10,12 @@ import { QuorateDialect } from '../../dist/adapters/kysely/index.js';
 import { createClient } from '../../dist/adapters/libsql/index.js';
 import { PrismaQuorate } from '../../dist/adapters/prisma/index.js';
 import { typeormDriver } from '../../dist/adapters/typeorm/index.js';
-import type { Database, QuorateNode } from '../../dist/index.js';
-import { startTestNode } from '../../test/support/adapters/test-node.ts';
+import type { Database } from '../../dist/index.js';
+import { startNode } from '../../test/support/adapters/test-node.ts';
+import { FIRST_SEED, IS_BRIEF } from '../../test/support/seeds.ts';
+import { DatabaseStock } from '../../test/support/settings/database-stock.ts';
+import { LARGE_TEXT } from '../../test/support/settings/large-text.ts';
+import { OPTIONS_ONLY, SeededCluster } from '../../test/support/settings/seeded-cluster.ts';
 
 /** Tables that refer to `parent`, in every possible way. */
 const TABLES = `
@@ -21,27 +25,23 @@ const TABLES = `
   CREATE TABLE note (parent_id INTEGER REFERENCES parent (id) ON DELETE SET NULL);
   CREATE TABLE bill (parent_id INTEGER REFERENCES parent (id));
   INSERT INTO shop VALUES (1, 's');
-  INSERT INTO parent VALUES (1, 'a', 'red', 1), (2, 'b', 'blue', 1);
+  INSERT INTO parent VALUES (1, 'a', 'red', 1), (2, ${LARGE_TEXT}, 'blue', 1);
   INSERT INTO part VALUES (1), (1), (2);
   INSERT INTO note VALUES (1), (2);
   INSERT INTO bill VALUES (2);`;
 const NAMES = ['shop', 'parent', 'part', 'note', 'bill'];
 
-let node: QuorateNode;
-let sqlite: Awaited<ReturnType<typeof sqliteAsItIs>>;
-let number = 0;
-
-beforeAll(async () => {
-  node = await startTestNode();
-  sqlite = await sqliteAsItIs();
+/** A restart and a replica would take longer than all of these tests do in `npm test`. */
+const cluster = new SeededCluster(FIRST_SEED, { fixed: IS_BRIEF ? OPTIONS_ONLY : {}, startNode });
+const stock = new DatabaseStock(cluster, 24, async (database) => {
+  await database.executeMultiple(TABLES);
+  await cluster.captureChanges(database, NAMES);
 });
-
-afterAll(() => node.close());
+const sqlite = await sqliteAsItIs();
 
 async function filled(): Promise<Database> {
-  const database = node.database(`rebuild-${++number}`);
-  await database.executeMultiple(TABLES);
-  return database;
+  const name = await stock.take();
+  return cluster.reader.database(name);
 }
 
 async function rowsOf(database: Database): Promise<object> {

@@ -1,12 +1,6 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  connect,
-  type Database,
-  defineMigrations,
-  type QuorateNode,
-  sqlMigration,
-  startNode,
-} from '../../dist/index.js';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { connect, type Database, defineMigrations, sqlMigration } from '../../dist/index.js';
+import { nameIn } from '../../src/common/sql/index.ts';
 import { collidingNames, onlyAnswer } from '../support/migrations/colliding-names.ts';
 import {
   type OrdinarySchema,
@@ -15,29 +9,23 @@ import {
   type Spelling,
   type Turn,
 } from '../support/migrations/ordinary-schemas.ts';
-import { FIRST_SEED, IS_SEARCH, runsOr } from '../support/seeds.ts';
-import { directoryForFile } from '../support/temporary-directory.ts';
+import { IS_SEARCH, seedsOr } from '../support/seeds.ts';
+import { LARGE_TEXT } from '../support/settings/large-text.ts';
+import { seedGroups } from '../support/settings/seed-groups.ts';
+import { SeededCluster } from '../support/settings/seeded-cluster.ts';
 import { loadSqlite, PlainSqlite } from './sqlite.ts';
 
 /* Two releases write in turn across a rename. Each gets the answers of plain SQLite with the schema that it knows. */
 
-const NODE = '127.0.0.1:9769';
 /** For a longer search: QUORATE_RUNS=1000 npx vitest run test/apis/renames */
-const SCHEMAS = runsOr(6);
+const SEEDS = seedsOr(6);
 
-const dir = directoryForFile('renames');
-let node: QuorateNode;
 const counts = new Map<string, number>();
 const count = (what: string): void => void counts.set(what, (counts.get(what) ?? 0) + 1);
 
-beforeAll(async () => {
-  await loadSqlite();
-  node = await startNode({ dir, address: NODE, log: () => undefined });
-  await node.ready();
-});
+await loadSqlite();
 
-afterAll(async () => {
-  await node.close();
+afterAll(() => {
   if (IS_SEARCH) console.log(Object.fromEntries(counts));
 });
 
@@ -94,13 +82,18 @@ function mustWait({ features }: OrdinarySchema): boolean {
   return features.has('fts5 external content');
 }
 
-/** Opens a release in the node's process or through a socket, which have different ways to run a statement. */
-function release(name: string, texts: readonly string[], isInNode: boolean): Database {
+/** Opens a release in a node's process or through a socket, which have different ways to run a statement. */
+function release(
+  cluster: SeededCluster,
+  name: string,
+  texts: readonly string[],
+  isInNode: boolean,
+): Database {
   const entries = texts.map((sql, i) => sqlMigration(`000${i + 1}`, sql, { kind: 'expand' }));
   const schema = { migrations: defineMigrations({ entries }), release: `${texts.length}` };
   return isInNode
-    ? node.database(name, { schema })
-    : connect({ servers: [NODE], database: name, schema });
+    ? cluster.reader.database(name, { schema })
+    : connect({ ...cluster.access, database: name, schema });
 }
 
 async function play(
@@ -143,54 +136,84 @@ async function playColliding(sql: string, on: Database, oracle: Oracle): Promise
   count(`colliding names: ${typeof found === 'string' ? refused : 'exact'}`);
 }
 
-test.concurrent.each(Array.from({ length: SCHEMAS }, (_, i) => FIRST_SEED + i))(
-  'each release sees the schema that it was written for (M24): seed %i',
-  async (seed) => {
-    const ordinary = ordinarySchema(seed);
-    const [rename, renamed] = renameOf(seed, ordinary.original);
-    const colliding = collidingNames(seed, ordinary.original, renamed);
-    const schema = { ...ordinary, sql: ordinary.sql + colliding.sql };
-    const what = renamed.table === 'moved' ? 'table' : 'column';
-    const name = `renames-${seed}`;
-    const old = release(name, [schema.sql], seed % 2 === 0);
-    await old.schema?.ready();
-    for (const sql of schema.dump) await old.execute(sql(schema.original));
-    const fresh = release(name, [schema.sql, rename], seed % 2 === 1);
-    if (mustWait(schema)) {
-      for await (const event of fresh.schema?.watch() ?? []) {
-        if (event.kind === 'blocked' && /cannot keep using the old names/.test(event.error.message))
-          break;
-        expect(event.kind).not.toBe('committed');
-      }
-      await old.close();
-      await fresh.schema?.ready();
-      await fresh.close();
-      count(`${what}: applied after the older release`);
-      return;
+interface Generated {
+  /** The name of the database. */
+  readonly name: string;
+  readonly schema: OrdinarySchema;
+  readonly rename: string;
+  readonly renamed: Spelling;
+  readonly colliding: ReturnType<typeof collidingNames>;
+}
+
+function generate(seed: number): Generated {
+  const ordinary = ordinarySchema(seed);
+  const [rename, renamed] = renameOf(seed, ordinary.original);
+  const colliding = collidingNames(seed, ordinary.original, renamed);
+  const large = `update ${ordinary.original.table} set note = ${LARGE_TEXT} where id = 2;`;
+  const schema = { ...ordinary, sql: ordinary.sql + large + colliding.sql };
+  return { name: `renames-${seed}`, schema, rename, renamed, colliding };
+}
+
+async function deployFirstRelease(cluster: SeededCluster, seed: number): Promise<void> {
+  const { name, schema } = generate(seed);
+  const first = release(cluster, name, [schema.sql], false);
+  await first.schema?.ready();
+  await cluster.captureChanges(first, [nameIn(schema.original.table)]);
+  await first.close();
+}
+
+async function compareReleases(cluster: SeededCluster, seed: number): Promise<void> {
+  const { name, schema, rename, renamed, colliding } = generate(seed);
+  const what = renamed.table === 'moved' ? 'table' : 'column';
+  const old = release(cluster, name, [schema.sql], seed % 2 === 0);
+  await old.schema?.ready();
+  for (const sql of schema.dump) await old.execute(sql(schema.original));
+  const fresh = release(cluster, name, [schema.sql, rename], seed % 2 === 1);
+  if (mustWait(schema)) {
+    for await (const event of fresh.schema?.watch() ?? []) {
+      if (event.kind === 'blocked' && /cannot keep using the old names/.test(event.error.message))
+        break;
+      expect(event.kind).not.toBe('committed');
     }
+    await old.close();
     await fresh.schema?.ready();
-    const undeclared = connect({ servers: [NODE], database: name });
-    const oracle = new Oracle(schema, rename, renamed);
-    for (const sql of colliding.statements) await playColliding(sql, undeclared, oracle);
-    for (const [i, turn] of schema.turns.entries()) {
-      const on = i % 5 === 4 ? undeclared : turn.release === 'old' ? old : fresh;
-      await play(turn, on, oracle, on === undeclared);
-    }
-    for (const sql of [...schema.dump, () => 'pragma integrity_check']) {
-      const expected = await oracle.answers(sql);
-      expect(await outcome(() => old.execute(sql(schema.original)))).toEqual(expected.old);
-      expect(await outcome(() => fresh.execute(sql(renamed)))).toEqual(expected.new);
-    }
-    const [inNode, as] = seed % 2 === 0 ? [old, 'old' as const] : [fresh, 'new' as const];
-    const everything: SpelledSql = ({ table }) => `select * from ${table} order by id`;
-    const text = everything(oracle.spellings[as]);
-    expect(await outcome(() => inNode.execute(text))).toEqual(
-      (await oracle.answers(everything))[as],
-    );
-    const plain = { rows: 'plain' } as const;
-    expect(inNode.local?.all(text, [], plain)).toEqual(await inNode.query(text, [], plain));
-    oracle.close();
-    for (const database of [old, fresh, undeclared]) await database.close();
-    count(`${what}: applied at once, exact`);
-  },
-);
+    await fresh.close();
+    count(`${what}: applied after the older release`);
+    return;
+  }
+  await fresh.schema?.ready();
+  const undeclared = connect({ ...cluster.access, database: name });
+  const oracle = new Oracle(schema, rename, renamed);
+  for (const sql of colliding.statements) await playColliding(sql, undeclared, oracle);
+  for (const [i, turn] of schema.turns.entries()) {
+    const on = i % 5 === 4 ? undeclared : turn.release === 'old' ? old : fresh;
+    await play(turn, on, oracle, on === undeclared);
+  }
+  for (const sql of [...schema.dump, () => 'pragma integrity_check']) {
+    const expected = await oracle.answers(sql);
+    expect(await outcome(() => old.execute(sql(schema.original)))).toEqual(expected.old);
+    expect(await outcome(() => fresh.execute(sql(renamed)))).toEqual(expected.new);
+  }
+  const [inNode, as] = seed % 2 === 0 ? [old, 'old' as const] : [fresh, 'new' as const];
+  const everything: SpelledSql = ({ table }) => `select * from ${table} order by id`;
+  const text = everything(oracle.spellings[as]);
+  expect(await outcome(() => inNode.execute(text))).toEqual((await oracle.answers(everything))[as]);
+  const plain = { rows: 'plain' } as const;
+  expect(inNode.local?.all(text, [], plain)).toEqual(await inNode.query(text, [], plain));
+  oracle.close();
+  for (const database of [old, fresh, undeclared]) await database.close();
+  count(`${what}: applied at once, exact`);
+}
+
+describe.each(seedGroups(SEEDS))('on the cluster of seed %i', (clusterSeed, seeds) => {
+  const cluster = new SeededCluster(clusterSeed);
+
+  beforeAll(() =>
+    cluster.prepare(() => Promise.all(seeds.map((seed) => deployFirstRelease(cluster, seed)))),
+  );
+
+  test.concurrent.each(seeds)(
+    'each release sees the schema that it was written for (M24): seed %i',
+    (seed) => compareReleases(cluster, seed),
+  );
+});

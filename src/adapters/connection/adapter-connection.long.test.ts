@@ -1,20 +1,14 @@
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { AdapterConnection } from '../../../dist/adapters/connection/index.js';
 import { DriverConnection } from '../../../dist/adapters/driver/index.js';
-import { connect, type Database, QuorateError, type QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { connect, type Database, QuorateError } from '../../../dist/index.js';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 
 /* Single steps of the state machine. proof/sim/adapters and test/process/client/adapters-bank.test.ts meet real faults. */
 
 const INSERT = "insert into item (name) values ('lamp')";
-let node: QuorateNode;
+const { node, access } = await nodeForFile();
 let number = 0;
-
-beforeAll(async () => {
-  node = await startTestNode();
-});
-
-afterAll(() => node.close());
 
 /** A connection that settles outcomes and has written once, so that its next statement goes out as a batch. */
 async function open() {
@@ -143,7 +137,7 @@ test('a new marker deletes those that are old, except for the newest thousand', 
   const { database } = await open();
   await database.execute(`with recursive n(i) as (select 1 union all select i + 1 from n limit 1500)
     insert into __quorate_key_marker select i, 1, 0, 0, i from n`);
-  const other = connect({ servers: [node.address], database: database.name });
+  const other = connect({ ...access, database: database.name });
   await new AdapterConnection({ database: other, settleOutcomes: true }).execute(INSERT, []);
   await other.close();
   expect(await database.query('select id from __quorate_key_marker')).toHaveLength(1_000);

@@ -1,20 +1,14 @@
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { AdapterConnection } from '../../../dist/adapters/connection/index.js';
 import { databaseHandleOf } from '../../../dist/client/index.js';
-import { QuorateError, type QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { QuorateError } from '../../../dist/index.js';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 
 /* When a transaction must be resumed, and when not. proof/sim/adapters and test/process/drop-in/failover.test.ts meet real faults. */
 
 const LOST = { code: 'CONNECTION_LOST', outcome: 'rolled-back' };
-let node: QuorateNode;
+const { node } = await nodeForFile();
 let number = 0;
-
-beforeAll(async () => {
-  node = await startTestNode();
-});
-
-afterAll(() => node.close());
 
 /** An open transaction that has inserted 'mine'. */
 async function begin() {

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { executeScript } from '../../../dist/adapters/connection/index.js';
-import { type Database, QuorateError, type QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { type Database, QuorateError } from '../../../dist/index.js';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 import { runsOr } from '../../../test/support/seeds.ts';
 
 /* A settled script that loses requests and answers, beside the same script sent whole without any fault. */
@@ -24,14 +24,8 @@ const STATEMENTS = [
   'begin',
   'commit',
 ];
-let node: QuorateNode;
+const { node } = await nodeForFile();
 let number = 0;
-
-beforeAll(async () => {
-  node = await startTestNode();
-});
-
-afterAll(() => node.close());
 
 async function open(): Promise<Database> {
   const database = node.database(`script-${++number}`);

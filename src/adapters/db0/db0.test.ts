@@ -1,17 +1,9 @@
 import { type Connector, createDatabase } from 'db0';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { quorateConnector } from '../../../dist/adapters/db0/index.js';
-import type { QuorateNode } from '../../../dist/index.js';
-import { startNode } from '../../../test/support/adapters/test-node.ts';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 
-let node: QuorateNode;
-
-beforeAll(async () => {
-  node = await startNode({ temporary: true });
-  await node.ready();
-});
-
-afterAll(() => node.close());
+const { node } = await nodeForFile();
 
 test('db0 writes, reads and prepares statements', async () => {
   const connector: Connector = quorateConnector({ database: node.database('app') });

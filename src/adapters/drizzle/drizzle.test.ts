@@ -2,10 +2,10 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { eq, relations, type SQL, sql } from 'drizzle-orm';
 import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
-import { afterAll, beforeAll, expect, expectTypeOf, test } from 'vitest';
+import { expect, expectTypeOf, test } from 'vitest';
 import { drizzle, migrate } from '../../../dist/adapters/drizzle/index.js';
-import { connect, QuorateError, type QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { connect, QuorateError } from '../../../dist/index.js';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 import { longTest } from '../../../test/support/long-test.ts';
 import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 
@@ -25,7 +25,7 @@ const bookRelations = relations(book, ({ one }) => ({
 const schema = { author, book, authorRelations, bookRelations };
 
 const directory = directoryForFile('drizzle');
-let node: QuorateNode;
+const { node, access } = await nodeForFile();
 let count = 0;
 
 /** Writes a folder as drizzle-kit does. */
@@ -55,14 +55,6 @@ INSERT INTO \`__new_author\`("id", "name") SELECT "id", "name" FROM \`author\`;-
 DROP TABLE \`author\`;--> statement-breakpoint
 ALTER TABLE \`__new_author\` RENAME TO \`author\`;--> statement-breakpoint
 PRAGMA foreign_keys=ON;`;
-
-beforeAll(async () => {
-  node = await startTestNode();
-});
-
-afterAll(async () => {
-  await node.close();
-});
 
 const named = (name: string) => drizzle({ database: node.database(name), schema });
 
@@ -217,7 +209,7 @@ test('transactions, nested transactions, and batches', async () => {
 });
 
 test('instances that start together migrate once, and a later release applies the new migrations', async () => {
-  const copies = [1, 2, 3].map(() => connect({ servers: [node.address], database: 'copies' }));
+  const copies = [1, 2, 3].map(() => connect({ ...access, database: 'copies' }));
   const first = folder(TABLES, "INSERT INTO author (name) VALUES ('Ada')");
   await Promise.all(
     copies.map((database) => migrate(drizzle({ database }), { migrationsFolder: first })),

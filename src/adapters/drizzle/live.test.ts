@@ -5,7 +5,7 @@ import { blob, integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
 import { afterAll, expect, expectTypeOf, test } from 'vitest';
 import { drizzle } from '../../../dist/adapters/drizzle/index.js';
 import { connect } from '../../../dist/index.js';
-import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 
 const note = sqliteTable('note', {
   id: integer().primaryKey(),
@@ -20,15 +20,14 @@ const tagRelations = relations(tag, ({ one }) => ({
 }));
 const schema = { note, tag, tagRelations };
 
-const node = await startTestNode();
+const { node, access } = await nodeForFile();
 const local = node.database('app');
-const remote = connect({ servers: [node.address], database: 'app' });
+const remote = connect({ ...access, database: 'app' });
 await local.executeMultiple(`create table note (id integer primary key, due_at integer, done, extra, image);
   create table tag (id integer primary key, note)`);
 
 afterAll(async () => {
   await remote.close();
-  await node.close();
 });
 
 const VALUES = [2, 2.5, 7n, true, null, 'é', new Date(5), Buffer.from('a'), new ArrayBuffer(2)];

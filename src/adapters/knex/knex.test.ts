@@ -2,23 +2,17 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import createKnex, { type Knex } from 'knex';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { quorateClient, rejectFailedCommits } from '../../../dist/adapters/knex/index.js';
 import { sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
-import { type Database, type QuorateNode, startNode } from '../../../dist/index.js';
-import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { type Database, startNode } from '../../../dist/index.js';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 import { longTest } from '../../../test/support/long-test.ts';
 import { freePort } from '../../../test/support/processes/processes.ts';
 
-let node: QuorateNode;
+const { node } = await nodeForFile();
 let database: Database;
 let number = 0;
-
-beforeAll(async () => {
-  node = await startTestNode();
-});
-
-afterAll(() => node.close());
 
 /** Knex on a new database with its tables. */
 async function open(config: Knex.Config = {}): Promise<Knex> {

@@ -1,23 +1,17 @@
 import { type Generated, Kysely, type KyselyConfig, Migrator, sql } from 'kysely';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { QuorateDialect } from '../../../dist/adapters/kysely/index.js';
-import type { Database, QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import type { Database } from '../../../dist/index.js';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 
 interface Tables {
   person: { id: Generated<number>; name: string; born: string | null };
   pet: { id: Generated<number>; owner: number; name: string };
 }
 
-let node: QuorateNode;
+const { node } = await nodeForFile();
 let database: Database;
 let number = 0;
-
-beforeAll(async () => {
-  node = await startTestNode();
-});
-
-afterAll(() => node.close());
 
 /** Kysely on a new database with its tables. */
 async function open(config: Omit<KyselyConfig, 'dialect'> = {}): Promise<Kysely<Tables>> {

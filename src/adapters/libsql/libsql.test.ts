@@ -1,16 +1,11 @@
 import type * as core from '@libsql/core/api';
-import { afterAll, beforeAll, beforeEach, expect, expectTypeOf, test, vi } from 'vitest';
+import { beforeEach, expect, expectTypeOf, test, vi } from 'vitest';
 import { type Client, createClient, type IntMode } from '../../../dist/adapters/libsql/index.js';
-import { QuorateError, type QuorateNode } from '../../../dist/index.js';
-import { startNode } from '../../../test/support/adapters/test-node.ts';
+import { QuorateError } from '../../../dist/index.js';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 
-let node: QuorateNode;
+const { node } = await nodeForFile();
 let client: Client;
-
-beforeAll(async () => {
-  node = await startNode({ temporary: true });
-  await node.ready();
-});
 
 beforeEach(async () => {
   client = createClient({ database: node.database('app') });
@@ -18,8 +13,6 @@ beforeEach(async () => {
     'drop table if exists item; create table item (id integer primary key, name text unique)',
   );
 });
-
-afterAll(() => node.close());
 
 const clientOf = (intMode: IntMode): Client =>
   createClient({ database: node.database('app'), intMode });

@@ -1,21 +1,15 @@
 import type { SqlDriverAdapter, SqlDriverAdapterFactory } from '@prisma/driver-adapter-utils';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { PrismaQuorate, type PrismaQuorateOptions } from '../../../dist/adapters/prisma/index.js';
-import type { Database, QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import type { Database } from '../../../dist/index.js';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 import { QuorateError, quorateErrorOf } from '../../common/base/public.ts';
 import { prismaError } from './prisma-errors.ts';
 import { COLUMN_TYPES } from './prisma-types.ts';
 
-let node: QuorateNode;
+const { node } = await nodeForFile();
 let database: Database;
 let number = 0;
-
-beforeAll(async () => {
-  node = await startTestNode();
-});
-
-afterAll(() => node.close());
 
 /** Returns Prisma's adapter for a new database. */
 function open(options: Partial<PrismaQuorateOptions> = {}): Promise<SqlDriverAdapter> {

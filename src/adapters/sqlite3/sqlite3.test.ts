@@ -1,22 +1,16 @@
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type Sqlite3Database, sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
-import { type Database, QuorateError, type QuorateNode } from '../../../dist/index.js';
-import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { type Database, QuorateError } from '../../../dist/index.js';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 import { longTest } from '../../../test/support/long-test.ts';
 import { directoryForTest } from '../../../test/support/temporary-directory.ts';
 
-let node: QuorateNode;
+const { node } = await nodeForFile();
 let database: Database;
 let number = 0;
-
-beforeAll(async () => {
-  node = await startTestNode();
-});
-
-afterAll(() => node.close());
 
 interface Told {
   readonly self: { readonly lastID: number; readonly changes: number } | undefined;

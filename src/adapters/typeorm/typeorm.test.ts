@@ -1,15 +1,9 @@
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { isolateTransactions, typeormDriver } from '../../../dist/adapters/typeorm/index.js';
-import { connect, defineMigrations, type QuorateNode, sqlMigration } from '../../../dist/index.js';
-import { startTestNode } from '../../../test/support/adapters/test-node.ts';
+import { connect, defineMigrations, sqlMigration } from '../../../dist/index.js';
+import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 
-let node: QuorateNode;
-
-beforeAll(async () => {
-  node = await startTestNode();
-});
-
-afterAll(() => node.close());
+const { node, access } = await nodeForFile();
 
 test('the driver handles the calls that TypeORM makes', async () => {
   const database = node.database('app');
@@ -139,7 +133,7 @@ test('a DataSource is initialized while its migration waits for an older instanc
   const release = (count: number) => {
     const migrations = defineMigrations({ entries: entries.slice(0, count) });
     return connect({
-      servers: [node.address],
+      ...access,
       database: 'waiting',
       schema: { migrations },
       log() {},

@@ -1,15 +1,17 @@
 import sqliteAsItIs from '@sqlite.org/sqlite-wasm';
-import { expect, test } from 'vitest';
-import { deploymentsForFile } from '../../../test/support/migrations/deployments.ts';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { targetAt } from '../../../test/support/migrations/deployments.ts';
 import { picker } from '../../../test/support/picker.ts';
 import { seedsOr } from '../../../test/support/seeds.ts';
+import { LARGE_TEXT } from '../../../test/support/settings/large-text.ts';
+import { seedGroups } from '../../../test/support/settings/seed-groups.ts';
+import { SeededCluster } from '../../../test/support/settings/seeded-cluster.ts';
 import { SeededRandom } from '../../common/base/index.ts';
 import { defineMigrations, sqlMigration } from '../../migrations/index.ts';
 import { checkWithoutCluster } from './check-migrations.ts';
 
 /* Plain SQLite shows whether a generated migration changes what searches find, or which rows a table accepts. */
 
-const { newTarget } = deploymentsForFile();
 const library = await sqliteAsItIs();
 library.config.warn = () => undefined;
 
@@ -19,7 +21,7 @@ const FOUND = `select group_concat(hit order by hit) from (select id as hit from
     `select '${word} ' || id from recipe where rowid in (select rowid from search('${word}'))`,
 ).join(' union all ')})`;
 const ROWS = `insert into recipe (id, title, course) values ('a', 'toast', 'snack'), ('b', 'leek soup', 'starter'),
-  ('c', 'plum tart', 'dessert'), ('d', 'leek pie', 'draft');`;
+  ('c', 'plum tart ' || ${LARGE_TEXT}, 'dessert'), ('d', 'leek pie', 'draft');`;
 
 /** The rules that people add by hand, each with a statement whose outcome depends on it alone. */
 const RULES = {
@@ -111,26 +113,40 @@ function remedyOf(refusal: string, { fill, isPartial }: Generated): string {
   return clear + fill;
 }
 
-test.each(seedsOr(25))(
-  'a migration is refused exactly if it changes what searches find: seed %i',
-  async (seed) => {
-    const generated = generate(seed);
-    const { schema, rows, migration } = generated;
-    const { found } = inPlainSqlite(schema + rows);
-    const { db, deploy, list } = newTarget();
-    await db.executeMultiple(schema + rows);
-    const outcome = await deploy([sqlMigration('1', migration)]);
-    expect(outcome === 'applied', outcome).toBe(
-      inPlainSqlite(schema + rows + migration).found === found,
-    );
-    expect(await list(FOUND)).toBe(found);
-    if (outcome === 'applied') return;
-    expect(await deploy([sqlMigration('1', migration + remedyOf(outcome, generated))])).toBe(
-      'applied',
-    );
-    expect(await list(FOUND)).toBe(found);
-  },
-);
+describe.each(seedGroups(seedsOr(25)))('on the cluster of seed %i', (clusterSeed, seeds) => {
+  // A replica would have no part in a migration.
+  const cluster = new SeededCluster(clusterSeed, { fixed: { replica: false } });
+
+  async function fill(seed: number): Promise<void> {
+    const { schema, rows } = generate(seed);
+    const database = cluster.member.database(`app-${seed}`);
+    await database.executeMultiple(schema + rows);
+    await cluster.captureChanges(database, ['recipe']);
+  }
+
+  beforeAll(() => cluster.prepare(() => Promise.all(seeds.map(fill))));
+
+  test.each(seeds)(
+    'a migration is refused exactly if it changes what searches find: seed %i',
+    async (seed) => {
+      const generated = generate(seed);
+      const { schema, rows, migration } = generated;
+      const { found } = inPlainSqlite(schema + rows);
+      const { db, deploy, list } = targetAt({ ...cluster.access, database: `app-${seed}` });
+      onTestFinished(() => db.close());
+      const outcome = await deploy([sqlMigration('1', migration)]);
+      expect(outcome === 'applied', outcome).toBe(
+        inPlainSqlite(schema + rows + migration).found === found,
+      );
+      expect(await list(FOUND)).toBe(found);
+      if (outcome === 'applied') return;
+      expect(await deploy([sqlMigration('1', migration + remedyOf(outcome, generated))])).toBe(
+        'applied',
+      );
+      expect(await list(FOUND)).toBe(found);
+    },
+  );
+});
 
 test.each(seedsOr(25))('D4 names the rules that a rebuild loses: seed %i', (seed) => {
   const { schema, migration } = generate(seed);

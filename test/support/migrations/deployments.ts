@@ -30,6 +30,29 @@ interface Deployments {
   ): Promise<Migrations>;
 }
 
+/** The caller closes its `db`. */
+export function targetAt(options: ConnectOptions): Target {
+  const db = connect(options);
+  const logged: string[] = [];
+  return {
+    db,
+    options,
+    logged,
+    list: async (sql) => (await db.query(sql)).map((row) => row[0]).join(),
+    async deploy(release) {
+      const migrations = Array.isArray(release) ? defineMigrations({ entries: release }) : release;
+      const client = connect({
+        ...options,
+        schema: { migrations },
+        log: ({ message }) => void logged.push(message),
+      });
+      const refusal = await client.schema?.ready().catch((error: QuorateError) => error);
+      await client.close();
+      return refusal ? `${refusal.code}: ${refusal.message}` : 'applied';
+    },
+  };
+}
+
 /** Starts one node for the tests of a file. */
 export function deploymentsForFile(): Deployments {
   const root = directoryForFile('deployments');
@@ -44,29 +67,9 @@ export function deploymentsForFile(): Deployments {
   });
   return {
     newTarget() {
-      const options = { servers: [node.listening], database: `app-${databases.length}` };
-      const db = connect(options);
-      const logged: string[] = [];
-      databases.push(db);
-      return {
-        db,
-        options,
-        logged,
-        list: async (sql) => (await db.query(sql)).map((row) => row[0]).join(),
-        async deploy(release) {
-          const migrations = Array.isArray(release)
-            ? defineMigrations({ entries: release })
-            : release;
-          const client = connect({
-            ...options,
-            schema: { migrations },
-            log: ({ message }) => void logged.push(message),
-          });
-          const refusal = await client.schema?.ready().catch((error: QuorateError) => error);
-          await client.close();
-          return refusal ? `${refusal.code}: ${refusal.message}` : 'applied';
-        },
-      };
+      const target = targetAt({ servers: [node.listening], database: `app-${databases.length}` });
+      databases.push(target.db);
+      return target;
     },
     folder(files, options) {
       const path = mkdtempSync(join(root, 'migrations-'));
