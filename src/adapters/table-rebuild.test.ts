@@ -31,8 +31,9 @@ const TABLES = `
   INSERT INTO bill VALUES (2);`;
 const NAMES = ['shop', 'parent', 'part', 'note', 'bill'];
 
-/** A restart and a replica would take longer than all of these tests do in `npm test`. */
-const cluster = new SeededCluster(FIRST_SEED, { fixed: IS_BRIEF ? OPTIONS_ONLY : {}, startNode });
+/** A restart would take longer than all of these tests do in `npm test`. A replica has no part in a rebuild. */
+const fixed = IS_BRIEF ? OPTIONS_ONLY : { replica: false };
+const cluster = new SeededCluster(FIRST_SEED, { fixed, startNode });
 const stock = new DatabaseStock(cluster, 24, async (database) => {
   await database.executeMultiple(TABLES);
   await cluster.captureChanges(database, NAMES);
@@ -41,7 +42,7 @@ const sqlite = await sqliteAsItIs();
 
 async function filled(): Promise<Database> {
   const name = await stock.take();
-  return cluster.reader.database(name);
+  return cluster.member.database(name);
 }
 
 async function rowsOf(database: Database): Promise<object> {

@@ -33,7 +33,9 @@ function failureOf(error: unknown): Failure {
 }
 
 /** SQLite would have run it; here it is refused, and nothing of it is in effect. */
-const isRefusal = ({ code }: Failure): boolean => !code.startsWith('SQLITE_');
+export function isRefusal({ code }: Pick<Failure, 'code'>): boolean {
+  return !code.startsWith('SQLITE_') && code !== 'INTERNAL';
+}
 
 function plain(value: unknown): unknown {
   if (typeof value === 'bigint') return Number(value);

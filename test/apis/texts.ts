@@ -1,6 +1,6 @@
 // Several statements in one call: a script ends with the first that fails, and a batch takes everything back then.
 import type { Database, QuorateError, Row } from '../../dist/index.js';
-import { contentOf } from './comparison.ts';
+import { contentOf, isRefusal } from './comparison.ts';
 import { SCHEMA } from './programs.ts';
 import { PlainSqlite } from './sqlite.ts';
 
@@ -51,7 +51,7 @@ export async function compareTexts(
     () => undefined,
     (error: QuorateError) => error,
   );
-  const isRefused = failure !== undefined && !failure.code.startsWith('SQLITE_');
+  const isRefused = failure !== undefined && isRefusal(failure);
   if (isRefused) count(failure.code);
   // What fails and is none of them is the COMMIT.
   const all = isScript ? texts : ['begin', ...texts, 'commit'];

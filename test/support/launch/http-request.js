@@ -14,7 +14,7 @@ import { text } from 'node:stream/consumers';
 /**
  * Sends a POST if there is a `body`, and otherwise a GET.
  * @param {string} target HOST:PORT and the path.
- * @param {Credentials & { body?: string, signal?: AbortSignal }} options
+ * @param {Credentials & { body?: string | undefined, signal?: AbortSignal }} options
  * @returns {Promise<{ status: number | undefined, text: string }>}
  */
 export async function httpRequest(target, { tls, token, body, signal }) {

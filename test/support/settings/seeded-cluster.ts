@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { afterAll, vi } from 'vitest';
+import { afterAll, afterEach, vi } from 'vitest';
 import * as built from '../../../dist/index.js';
 import { LIMITS, must } from '../../../src/common/base/index.ts';
 import { snapshotThresholds } from '../../../src/core/node/options.ts';
@@ -47,22 +47,27 @@ export class SeededCluster {
   #member: built.QuorateNode | undefined;
   #replica: built.QuorateNode | undefined;
   #token: string | undefined;
+  /** Why a node has stopped by itself. */
+  #stopReason: string | undefined;
 
   constructor(seed: number, options: ClusterOptions = {}) {
     this.settings = { ...drawSettings(seed), ...options.fixed };
     this.#options = options;
     reportOnFailure(seed, this.settings);
+    afterEach(() => this.#checkRunning());
     afterAll(() => this.#stop());
   }
 
   /** The running member. A restart replaces it, and closes its handles. */
   get member(): built.QuorateNode {
+    this.#checkRunning();
     return must(this.#member, 'the cluster has not started');
   }
 
   /** The replica, or the member if the settings have none. */
   get reader(): built.QuorateNode {
-    return this.#replica ?? this.member;
+    const { member } = this;
+    return this.#replica ?? member;
   }
 
   get access(): Access {
@@ -79,6 +84,7 @@ export class SeededCluster {
    */
   async prepare(fill?: () => Promise<unknown>): Promise<void> {
     const { tokens, restart, replica } = this.settings;
+    this.#checkRunning();
     if (this.#member === undefined) await this.#startMember();
     if (tokens) this.#token ??= await this.member.cluster.tokens.add('test', { databases: '*' });
     await fill?.();
@@ -98,32 +104,41 @@ export class SeededCluster {
 
   async #startMember(): Promise<void> {
     const { settings } = this;
-    const { hasHttp, startNode = built.startNode } = this.#options;
     // A port accepts the cluster's tokens only if it has one of its own.
     const tokens = settings.tokens ? [randomBytes(32).toString('hex')] : undefined;
     this.#memberOptions ??= {
       dir: this.#dir,
       address: await freeAddress(),
-      http: hasHttp ? { address: await freeAddress(), tokens } : undefined,
-      log: () => undefined,
+      http: this.#options.hasHttp ? { address: await freeAddress(), tokens } : undefined,
       ...nodeOptions(settings),
-      ...(settings.threads ? {} : PATIENT),
     };
-    this.#member = await startNode(this.#memberOptions);
+    this.#member = await this.#start(this.#memberOptions);
     await this.#member.ready();
   }
 
   async #startReplica(): Promise<void> {
-    const { settings } = this;
-    const { startNode = built.startNode } = this.#options;
-    this.#replica = await startNode({
+    this.#replica = await this.#start({
       replica: true,
       join: [this.member.address],
-      log: () => undefined,
-      ...replicaOptions(settings),
-      ...(settings.threads ? {} : PATIENT),
+      ...replicaOptions(this.settings),
     });
     await this.#replica.ready({ local: true });
+  }
+
+  async #start(options: built.NodeOptions | built.ReplicaOptions): Promise<built.QuorateNode> {
+    const { startNode = built.startNode } = this.#options;
+    const timers = this.settings.threads ? {} : PATIENT;
+    const node = await startNode({ ...options, ...timers, log: () => undefined });
+    node.on('stopped', ({ reason }) => {
+      this.#stopReason ??= reason;
+      // Calls in this process would otherwise wait for another leader until they time out.
+      void this.#stop();
+    });
+    return node;
+  }
+
+  #checkRunning(): void {
+    if (this.#stopReason !== undefined) throw new Error(`a node has stopped: ${this.#stopReason}`);
   }
 
   /** A node that has written little has no checkpoint, and a restart would replay its whole log into memory. */
