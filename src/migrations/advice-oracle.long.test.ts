@@ -19,7 +19,7 @@ import {
 import { followDuplicate } from '../../test/support/migrations/advice/duplicates.ts';
 import { followMerge, followOverlap } from '../../test/support/migrations/advice/merges.ts';
 import { followSize, SCALES } from '../../test/support/migrations/advice/sizes.ts';
-import { story } from '../../test/support/migrations/copies.ts';
+import { seededStory } from '../../test/support/migrations/copies.ts';
 import {
   MARKS,
   ordinaryMigration,
@@ -375,12 +375,12 @@ test(
         for (const follow of [...ALWAYS, command])
           await follow(world, seed).catch(noteFault(follow.name));
       };
-      await story(seed, followAll, ONE_NODE).catch(noteFault('the story'));
+      await seededStory(seed, followAll, ONE_NODE).catch(noteFault('the story'));
       await followDuplicate(seed).catch(noteFault('followDuplicate'));
       const scale = SCALES.at(seed % 10);
       if (scale === undefined) continue;
       const settings = { ...ONE_NODE, transactionBytes: scale.transactionBytes };
-      await story(seed, (world) => followSize(world, seed, scale), settings).catch(
+      await seededStory(seed, (world) => followSize(world, seed, scale), settings).catch(
         noteFault('followSize'),
       );
     }

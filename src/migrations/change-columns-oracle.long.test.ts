@@ -1,7 +1,7 @@
 import sqliteAsItIs from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
-import { Copy, story } from '../../test/support/migrations/copies.ts';
+import { Copy, seededStory } from '../../test/support/migrations/copies.ts';
 import {
   OPERATIONS,
   type OrdinaryChange,
@@ -150,7 +150,7 @@ test.each(OPERATIONS)(
       const seed = FIRST_SEED + i * OPERATIONS.length + OPERATIONS.indexOf(operation);
       const change = ordinaryChange(seed, operation);
       const oracle = new Oracle(change);
-      await story(seed, async (world) => {
+      await seededStory(seed, async (world) => {
         const isCarriedOut = await play(world, change, oracle);
         if (isCarriedOut) exact++;
         // A column that becomes NOT NULL keeps its constraints, so it has other obstacles than one that is replaced.

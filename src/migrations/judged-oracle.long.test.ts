@@ -2,7 +2,7 @@ import sqliteAsItIs, { type Database as Plain } from '@sqlite.org/sqlite-wasm';
 import { expect, test } from 'vitest';
 import type { World } from '../../proof/sim/world/world.ts';
 import { testEngine } from '../../test/support/engine-pair.ts';
-import { Copy, story, undeclared, until } from '../../test/support/migrations/copies.ts';
+import { Copy, seededStory, undeclared, until } from '../../test/support/migrations/copies.ts';
 import {
   type OrdinaryMigration,
   ordinaryMigration,
@@ -276,7 +276,7 @@ test(
           outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
         }
       };
-      await story(seed, deployBoth, { nodes: 1, addresses: 1 }).catch((error) => {
+      await seededStory(seed, deployBoth, { nodes: 1, addresses: 1 }).catch((error) => {
         const files = JSON.stringify([release.files, release.risky, release.hotFix]);
         faults.push(`seed ${seed}: ${error}, with ${files}`);
       });

@@ -5,9 +5,10 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { FaultPoint } from '../../src/core/engine/index.ts';
 import { IS_SEARCH, seedsOr } from '../support/seeds.ts';
+import { settingsLine } from '../support/settings/report-on-failure.ts';
 import { Comparison } from './comparison.ts';
 import { type Call, CHECKS, Generator, type Program } from './generator.ts';
-import { Fault, Stack, TARGET } from './stack.ts';
+import { Fault, Stack, stackSettings, TARGET } from './stack.ts';
 import { WAYS, type Way } from './ways.ts';
 
 interface Effort {
@@ -93,7 +94,7 @@ async function tryWay(way: Way, comparison: Comparison, effort: Effort): Promise
 
 /** Tries each way on a schema of its own. */
 async function trySeed(seed: number, effort: Effort): Promise<void> {
-  const stack = await Stack.start(seed, seed % 2 === 0);
+  const stack = await Stack.startSeeded(seed);
   for (const [i, way] of WAYS.entries()) {
     const generator = new Generator(seed * WAYS.length + i, effort.hugeShare);
     const work = async (): Promise<void> => {
@@ -103,7 +104,8 @@ async function trySeed(seed: number, effort: Effort): Promise<void> {
       await comparison.end();
     };
     await stack.run(work()).catch((error: Error) => {
-      throw new Error(`seed ${seed}, ${way.name}: ${error.message}`, { cause: error });
+      const settings = settingsLine(seed, stackSettings(seed));
+      throw new Error(`seed ${seed}, ${way.name}: ${error.message}\n${settings}`, { cause: error });
     });
   }
   await stack.close();

@@ -1,8 +1,9 @@
 // A leader and a follower, each with all its threads and an application, on simulated time. A test decides which fast
 // paths are on offer, and where a statement fails.
-import { loadSqlite, sha256 } from '../../proof/sim/platform.ts';
+import { encryptedDisk, loadSqlite, sha256 } from '../../proof/sim/platform.ts';
 import { SimulatedDisk } from '../../proof/sim/twins/disk.ts';
 import { CALM_NETWORK, SimulatedNetwork } from '../../proof/sim/twins/network.ts';
+import { ProcessFiles } from '../../proof/sim/twins/process-files.ts';
 import { ProcessClock, Scheduler } from '../../proof/sim/twins/scheduler.ts';
 import { HostedNode } from '../../src/app/in-process/hosted-node.ts';
 import { NodePages } from '../../src/app/in-process/pages.ts';
@@ -36,6 +37,7 @@ import {
 import { FoundDirectory, Node, type NodeStatus } from '../../src/core/node/index.ts';
 import { SlotArena } from '../../src/core/pages/index.ts';
 import { Server } from '../../src/core/server/index.ts';
+import { drawSettings, type Settings } from '../support/launch/settings.js';
 
 export type Thread = 'application' | 'consensus' | 'reader' | 'sql';
 
@@ -61,6 +63,18 @@ export class Fault {
     this.thread = thread;
     return true;
   }
+}
+
+/** The settings that have a meaning for a stack. With the smallest memory, most pages are read from the page file. */
+type StackSettings = Pick<Settings, 'encryption' | 'logFormat' | 'smallestMemory'>;
+
+const PLAIN: StackSettings = { encryption: false, logFormat: 2, smallestMemory: false };
+/** Far less than a real node accepts, because the tests have little data. */
+const SMALLEST_MEMORY_BYTES = 2 ** 18;
+
+export function stackSettings(seed: number): StackSettings {
+  const { encryption, logFormat, smallestMemory } = drawSettings(seed);
+  return { encryption, logFormat, smallestMemory };
 }
 
 const HOP_MS = 1;
@@ -108,6 +122,7 @@ export class Stack {
   readonly #scheduler = new Scheduler();
   readonly #random: SeededRandom;
   readonly #network: SimulatedNetwork;
+  readonly #settings: StackSettings;
   readonly #checkpointBytes: number;
   readonly #transactionBytes: number;
   readonly #forced: FastPath[] = [];
@@ -126,7 +141,13 @@ export class Stack {
   /** Called with each operation of SQLite: where it runs, and for which statement. */
   onStep: ((thread: Thread, sql: string) => void) | undefined;
 
-  private constructor(seed: number, hasPageFile: boolean, transactionBytes: number) {
+  private constructor(
+    seed: number,
+    hasPageFile: boolean,
+    transactionBytes: number,
+    settings = PLAIN,
+  ) {
+    this.#settings = settings;
     this.#transactionBytes = transactionBytes;
     this.#random = new SeededRandom(seed);
     this.#network = new SimulatedNetwork(this.#scheduler, this.#random, NETWORK);
@@ -140,6 +161,14 @@ export class Stack {
     transactionBytes: number = LIMITS.transactionBytes,
   ): Promise<Stack> {
     const stack = new Stack(seed, hasPageFile, transactionBytes);
+    await stack.run(stack.#startBoth());
+    return stack;
+  }
+
+  /** Starts a stack with the `stackSettings` of its seed. */
+  static async startSeeded(seed: number): Promise<Stack> {
+    const settings = stackSettings(seed);
+    const stack = new Stack(seed, settings.smallestMemory, LIMITS.transactionBytes, settings);
     await stack.run(stack.#startBoth());
     return stack;
   }
@@ -267,7 +296,10 @@ export class Stack {
     const [machinePort, machineEnd] = ports<ToMachine, FromMachine>(clock);
     const [readerPort, readerEnd] = ports<ToReader, FromReader>(clock);
     const shared = { module: sqlite, clock, random };
-    const arena = new SlotArena({ poison: true });
+    const { encryption, logFormat, smallestMemory } = this.#settings;
+    const medium = new SimulatedDisk({ random, view: encryption ? encryptedDisk() : undefined });
+    const memory = smallestMemory ? { memoryBytes: SMALLEST_MEMORY_BYTES } : {};
+    const arena = new SlotArena({ poison: true, ...memory });
     const faults = this.#faultsOn('sql');
     // A query in a write transaction may return several huge values, which the default limit would refuse.
     const limits = { bufferedResultBytes: 2 ** 30, transactionBytes: this.#transactionBytes };
@@ -275,6 +307,7 @@ export class Stack {
       ...shared,
       port: machineEnd,
       arena,
+      readPlace: new ProcessFiles(medium).pageReader(),
       faults,
       limits,
     });
@@ -283,7 +316,7 @@ export class Stack {
     const published = { ...shared, module: () => sqlite, directory: () => directory, engineBytes };
     const forks = Forks.short({ ...published, faults: this.#faultsOn('consensus') });
     const recorder = new NodeRecorder(clock);
-    const disk = new SimulatedDisk({ random }).mount();
+    const disk = medium.mount();
     const found = await FoundDirectory.read(disk, machinePort, recorder.work);
     const node = await Node.start(
       {
@@ -301,6 +334,7 @@ export class Stack {
         forcedPaths,
         directory,
         start,
+        raftLogFormat: logFormat,
         snapshot: { checkpointBytes: this.#checkpointBytes },
         recorder,
       },

@@ -4,7 +4,8 @@ import type { StatementEvent } from '../../../src/client/index.ts';
 import { SeededRandom } from '../../../src/common/base/index.ts';
 import type { FastPath } from '../../../src/common/paths/index.ts';
 import { seedsOr } from '../../support/seeds.ts';
-import { Stack } from '../stack.ts';
+import { reportIfTestFails } from '../../support/settings/report-on-failure.ts';
+import { Stack, stackSettings } from '../stack.ts';
 import { History } from './history.ts';
 import { generateSchema } from './programs.ts';
 
@@ -20,7 +21,8 @@ const PATHS: FastPath[][] = [
 test.each(SEEDS)('M35: plain SQLite explains overlapping transactions, seed %i', async (seed) => {
   const random = new SeededRandom(seed);
   const schema = generateSchema(random);
-  const stack = await Stack.start(seed, seed % 2 === 0);
+  reportIfTestFails(seed, stackSettings(seed));
+  const stack = await Stack.startSeeded(seed);
   stack.force(PATHS[seed % PATHS.length]);
   const history = new History(random, schema, (ms) => stack.sleep(ms));
   const locked: string[] = [];

@@ -5,8 +5,9 @@ import type { Database, Executor, ResultSet, StatementEvent } from '../../../src
 import { randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
 import type { FastPath } from '../../../src/common/paths/index.ts';
 import { seedsOr } from '../../support/seeds.ts';
+import { reportIfTestFails } from '../../support/settings/report-on-failure.ts';
 import { describeRows, Oracle } from '../oracle.ts';
-import { Stack } from '../stack.ts';
+import { Stack, stackSettings } from '../stack.ts';
 import { ORMS, type Send } from './orm-programs.ts';
 import { type Argument, pick } from './programs.ts';
 
@@ -102,7 +103,8 @@ test.each(SEEDS)('M35: only a real conflict fails the orders of an ORM, seed %i'
     }),
   );
   const schema = ['create table commits (number)', ...shops.flatMap(tablesOf)];
-  const stack = await Stack.start(seed, seed % 2 === 0);
+  reportIfTestFails(seed, stackSettings(seed));
+  const stack = await Stack.startSeeded(seed);
   stack.force(PATHS[seed % PATHS.length]);
   const locks: string[] = [];
   const noteLock = (event: unknown): void => {

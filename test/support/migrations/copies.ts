@@ -1,4 +1,4 @@
-import { loadSqlite, sha256, turn } from '../../../proof/sim/platform.ts';
+import { encryptedDisk, loadSqlite, sha256, turn } from '../../../proof/sim/platform.ts';
 import { drawProfile, type Profile } from '../../../proof/sim/profile/profile.ts';
 import { CALM_NETWORK } from '../../../proof/sim/twins/network.ts';
 import { NO_SLOW_STATEMENTS } from '../../../proof/sim/twins/statement-times.ts';
@@ -10,7 +10,10 @@ import {
   type SchemaEvent,
   type SchemaOptions,
 } from '../../../src/client/index.ts';
+import { messageOf } from '../../../src/common/base/index.ts';
 import { type Migrations, openSchema } from '../../../src/migrations/index.ts';
+import { drawSettings } from '../launch/settings.js';
+import { settingsLine } from '../settings/report-on-failure.ts';
 
 const LIMIT_MS = 120_000;
 
@@ -82,7 +85,8 @@ export async function formed(seed: number, settings: Partial<Profile> = {}): Pro
   const quiet = { churnEveryMs: 0, clockSkew: 0, damageShare: 0 };
   const prompt = { slowStatements: NO_SLOW_STATEMENTS, patience: 1 };
   const profile = { ...drawn, ...quiet, ...prompt, nodes: 3, addresses: 3, network, ...settings };
-  const world = new World(platform, seed, profile);
+  const disks = profile.isLikeProduction ? { encryptedDisk } : {};
+  const world = new World({ ...platform, ...disks }, seed, profile);
   await world.form();
   return world;
 }
@@ -103,4 +107,22 @@ export async function story(
 ): Promise<void> {
   const world = await formed(seed, settings);
   await world.drive(tell(world), LIMIT_MS, 'the story');
+}
+
+/** Like `story`, with those of the seed's settings that a simulated cluster has. Its errors show them. */
+export async function seededStory(
+  seed: number,
+  tell: (world: World) => Promise<void>,
+  more?: Partial<Profile>,
+): Promise<void> {
+  const { encryption, logFormat } = drawSettings(seed);
+  // The simulator gives encrypted nodes memory for a few pages only, so they read most from the page file.
+  const drawn = { isLikeProduction: encryption, formats: `format ${logFormat}` } as const;
+  try {
+    await story(seed, tell, { ...drawn, ...more });
+  } catch (cause) {
+    throw new Error(`${messageOf(cause)}\n${settingsLine(seed, { encryption, logFormat })}`, {
+      cause,
+    });
+  }
 }

@@ -1,6 +1,7 @@
 import { randomBelow, SeededRandom } from '../../../src/common/base/index.ts';
 import { twinOf } from '../hard-names.ts';
 import { picker } from '../picker.ts';
+import { LARGE_TEXT } from '../settings/large-text.ts';
 import { type Feature, type OrdinarySchema, ordinarySchema } from './ordinary-schemas.ts';
 
 /*
@@ -137,6 +138,7 @@ export function ordinaryChange(seed: number, operation: Operation): OrdinaryChan
   const defined = `${column} ${schema.definition}`;
   const first = [
     schema.sql.replace(defined, hasKey ? `${defined} ${key('value')}` : defined),
+    `update ${table} set note = ${LARGE_TEXT} where id = 2;`,
     operation === 'merge' && `alter table ${table} add column suffix text;`,
     index !== '' && `create ${index.replace('indexed', '')} index own on ${table} (${column});`,
     `create table lookup (value ${type} unique, converted ${conversion.type} unique);`,
