@@ -12,6 +12,7 @@ import {
   type ClusterHealth,
   withLeaderContacts,
 } from '../../src/health/index.ts';
+import { nodeOptions, SECRET_FILES } from '../../test/support/launch/settings.js';
 import type { Fleet } from './cluster/fleet.ts';
 import { type Machine, PROGRAM, SNAPSHOT_TRAILING } from './cluster/machine.ts';
 import { BALLAST_DATABASE } from './faults/outgrow.ts';
@@ -153,9 +154,14 @@ export class Drill {
     this.#note('drill: the last write is archived');
     const restored = join(dirname(this.#backups), 'restored');
     const restore = ['restore', '--dir', restored, '--address', '127.0.0.1:9001', this.#backups];
+    const { encryptionKey } = nodeOptions(this.#fleet.settings);
+    const keyFile = SECRET_FILES.encryptionKey;
+    if (encryptionKey !== undefined)
+      restore.push('--key-file', keyFile, '--backup-key-file', keyFile);
     await promisify(execFile)(process.execPath, [PROGRAM, ...restore]);
     const leader = must(await this.#fleet.leader(), 'the cluster has no leader');
-    const [found, wanted] = [await digestsOf(restored), await digestsOf(leader.process.directory)];
+    const found = await digestsOf(restored, encryptionKey);
+    const wanted = await digestsOf(leader.process.directory, encryptionKey);
     if (found.join() !== wanted.join())
       throw new Error(
         `the backups have ${found.join(', ')}, but the cluster has ${wanted.join(', ')}`,
@@ -165,8 +171,10 @@ export class Drill {
 }
 
 /** Returns the name and a hash of each database in a data directory, apart from the one that backups leave out. */
-async function digestsOf(directory: string): Promise<string[]> {
-  const view = await DirectoryView.take(await openDisk(directory, { existing: true }));
+async function digestsOf(directory: string, encryptionKey: string | undefined): Promise<string[]> {
+  const view = await DirectoryView.take(
+    await openDisk(directory, { existing: true, encryptionKey }),
+  );
   try {
     const content = await readDirectory(view, {});
     if (content.damage !== undefined) throw content.damage;

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import process from 'node:process';
 import { messageOf, SeededRandom } from '../../src/common/base/index.ts';
+import { describeSettings, type Settings } from '../../test/support/launch/settings.js';
 import { canMount } from './cluster/small-disk.ts';
 import { Stage } from './cluster/stage.ts';
 import { CASES, runDirected } from './directed/run-directed.ts';
@@ -43,7 +44,7 @@ async function random(options: ChaosOptions): Promise<boolean> {
   return good;
 }
 
-async function directed(name: string, threads: boolean): Promise<boolean> {
+async function directed(name: string, settings: Settings): Promise<boolean> {
   const chosen = CASES.filter((candidate) => name === '' || candidate.name === name);
   if (chosen.length === 0) {
     console.error(`chaos: no case "${name}"; there are ${CASES.map((one) => one.name).join(', ')}`);
@@ -52,7 +53,7 @@ async function directed(name: string, threads: boolean): Promise<boolean> {
   let good = true;
   for (const one of chosen) {
     say(`${one.name}: ${one.summary}`);
-    const { findings, root } = await runDirected(one, threads, (text) => say(`  ${text}`));
+    const { findings, root } = await runDirected(one, settings, (text) => say(`  ${text}`));
     say(findings.length === 0 ? '  ok' : `  FAILED; data and logs are in ${root}`);
     for (const finding of findings.slice(0, FINDINGS_SHOWN)) console.log(`    ${finding}`);
     good &&= findings.length === 0;
@@ -62,12 +63,12 @@ async function directed(name: string, threads: boolean): Promise<boolean> {
 
 async function signals(
   rounds: readonly Round[],
-  { seed, threads, keep }: ChaosOptions,
+  { seed, settings, keep }: ChaosOptions,
 ): Promise<boolean> {
   const stage = Stage.make({
     nodes: 3,
     cNodes: 0,
-    threads,
+    settings,
     roles: 'auto',
     diskMegabytes: undefined,
     hasStallingDisks: true,
@@ -87,7 +88,7 @@ async function signals(
 
 function run(options: ChaosOptions): Promise<boolean> {
   if (options.signals !== undefined) return signals(options.signals, options);
-  if (options.directed !== undefined) return directed(options.directed, options.threads);
+  if (options.directed !== undefined) return directed(options.directed, options.settings);
   return random(options);
 }
 
@@ -110,7 +111,13 @@ async function main(): Promise<number> {
   }
   process.once('SIGINT', () => interrupt(130));
   process.once('SIGTERM', () => interrupt(143));
-  return (await run(options)) ? 0 : 1;
+  // The faults decide on restarts, and no run has a replica.
+  const { restart: _restart, replica: _replica, ...used } = options.settings;
+  const settings = `settings of seed ${options.seed}: ${describeSettings(used)}`;
+  say(settings);
+  if (await run(options)) return 0;
+  console.log(settings);
+  return 1;
 }
 
 process.exitCode = await main();

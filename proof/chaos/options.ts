@@ -1,4 +1,5 @@
 import { parseArgs } from 'node:util';
+import { drawSettings, type Settings } from '../../test/support/launch/settings.js';
 import { LIES, type Lie } from '../sim/index.ts';
 import { chooseFaults, FAULT_GROUPS, FAULT_NAMES } from './faults/faults.ts';
 import { ROUNDS, type Round, roundName } from './signals/signal-run.ts';
@@ -7,14 +8,15 @@ export const HELP = `usage: npm run chaos -- [options]
 
 Real node processes, each link through a proxy, faults of all kinds under load, and proof that clients were told the truth.
   --minutes M       length of the run under faults (default 5); or --seconds S
-  --seed N          of the schedule of faults (default: drawn, and printed)
+  --seed N          of the settings and the schedule of faults (default: drawn, and printed); odd seeds have
+                    production's settings, such as encryption, TLS and tokens
   --nodes N         3 to 7 (default 3)
   --faults LIST     of ${FAULT_NAMES.join(', ')} (default: all; with C nodes all but disk and outgrow);
                     none: no faults, and every client must be answered all the time
   --clients KIND    usual (default); bad: beside the usual clients others that hold connections, never end or read
                     what they began, and write values of many megabytes; or pipelined: each node is embedded in an
                     application, which runs bursts of pipelined transactions beside the usual clients
-  --threads MODE    threads (default) or inline: everything of a node on one thread
+  --threads MODE    threads, or inline: everything of a node on one thread (default: by the seed)
   --c-nodes K       so many of the nodes are of C dqlite; needs Debian's libdqlite-dev and gcc
   --disk-megabytes  size of the small disk of each node (default 96 plus 40 a minute, with C nodes or bad clients at least 512),
                     which also decides how large the database is; needs root, else no disk is filled
@@ -36,7 +38,7 @@ export interface ChaosOptions {
   /** Whether badly behaved clients run beside the usual ones. */
   readonly badClients: boolean;
   readonly pipelinedClients: boolean;
-  readonly threads: boolean;
+  readonly settings: Settings;
   readonly diskMegabytes: number;
   /** undefined: a random run. '' or a name: directed cases. */
   readonly directed: string | undefined;
@@ -76,8 +78,8 @@ export function parseOptions(args: readonly string[], drawnSeed: number): ChaosO
   const seconds = count('--seconds', values.seconds, 1, 86_400);
   const minutes = count('--minutes', values.minutes, 1, 1_440);
   const nodes = count('--nodes', values.nodes, 3, 7) ?? 3;
-  const threads = values.threads ?? 'threads';
-  if (threads !== 'threads' && threads !== 'inline')
+  const { threads } = values;
+  if (threads !== undefined && threads !== 'threads' && threads !== 'inline')
     throw new Error('--threads is threads or inline');
   const clients = values.clients ?? 'usual';
   if (!['usual', 'bad', 'pipelined'].includes(clients))
@@ -95,16 +97,25 @@ export function parseOptions(args: readonly string[], drawnSeed: number): ChaosO
   const milliseconds = seconds === undefined ? (minutes ?? 5) * 60_000 : seconds * 1_000;
   const baseMegabytes =
     cNodes === 0 && clients !== 'bad' ? SMALL_DISK_MEGABYTES : ROOMY_DISK_MEGABYTES;
+  const seed = count('--seed', values.seed, 0, 2 ** 32 - 1) ?? drawnSeed;
+  // These runs judge how long calls wait. Without threads, a slow statement or disk holds up the whole node.
+  const judgesWaiting = clients === 'bad' || values.signals !== undefined;
+  const settings: Settings = {
+    ...drawSettings(seed),
+    ...(judgesWaiting ? { threads: true } : {}),
+    ...(threads === undefined ? {} : { threads: threads === 'threads' }),
+    ...(cNodes > 0 ? WITH_C_NODES : {}),
+  };
   return {
     help: values.help === true,
     milliseconds,
-    seed: count('--seed', values.seed, 0, 2 ** 32 - 1) ?? drawnSeed,
+    seed,
     nodes,
     cNodes,
     faults: values.faults === undefined ? new Set(all) : chooseFaults(values.faults),
     badClients: clients === 'bad',
     pipelinedClients: clients === 'pipelined',
-    threads: threads === 'threads',
+    settings,
     diskMegabytes:
       count('--disk-megabytes', values['disk-megabytes'], 48, 4_096) ??
       Math.max(
@@ -117,6 +128,9 @@ export function parseOptions(args: readonly string[], drawnSeed: number): ChaosO
     keep: values.keep === true,
   };
 }
+
+/** What a cluster with nodes of C dqlite cannot have. */
+const WITH_C_NODES = { tls: false, tokens: false, changeCapture: false, logFormat: 1 } as const;
 
 /**
  * A disk of this size is full now and then. The larger one, for C nodes and large values, is full only if something is

@@ -99,7 +99,7 @@ export class RandomRun {
     if (options.faults.size > 0 && !withCNodes) {
       this.#slowStatements = new SlowStatements(fleet, new SeededRandom(seed * 16 + 13));
     }
-    if (options.badClients) this.#badClients = new BadClients(fleet.machines, DATABASE);
+    if (options.badClients) this.#badClients = new BadClients(fleet, DATABASE);
     if (options.pipelinedClients)
       this.#pipelines = new Pipelines(fleet.machines, DATABASE, new SeededRandom(seed * 16 + 12));
   }
@@ -157,6 +157,10 @@ export class RandomRun {
     await database.executeMultiple(
       `${PULSE_TABLE}; CREATE TABLE plain (id INTEGER PRIMARY KEY); ${GAUGE_TABLE}; ${CHAIN_TABLE}; ${HOUSE_TABLES}`,
     );
+    if (this.#fleet.settings.changeCapture) {
+      // The first row of a feed shows that the change log is on. It stays on afterwards.
+      for await (const _first of database.changes({ rows: ['gauge', 'pulse'], after: 0 })) break;
+    }
     await close();
     await this.#workloads.createTables();
     await this.#slowStatements?.createTables();
@@ -170,10 +174,15 @@ export class RandomRun {
       demandsFresh,
       answers: this.#answers,
     };
+    // A client with a token reads in other ways than one with a certificate, so there are both.
     const pulses = Array.from(
       { length: PULSES },
       (_, i) =>
-        new Pulse({ ...common, client: this.#fleet.client(`pulse-${i}`), ledger: this.#own }),
+        new Pulse({
+          ...common,
+          client: this.#fleet[i === 0 ? 'client' : 'application'](`pulse-${i}`),
+          ledger: this.#own,
+        }),
     );
     const plain = new PlainPulse({
       ...common,
@@ -183,7 +192,7 @@ export class RandomRun {
     });
     const housekeeping = new Housekeeping({
       ...common,
-      client: this.#fleet.client('house'),
+      client: this.#fleet.application('house'),
       ledger: this.#house,
       random: new SeededRandom(this.#options.seed * 16 + 15),
     });

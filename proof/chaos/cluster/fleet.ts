@@ -1,7 +1,14 @@
 import { type Client, createClient, type NodeStatusReport } from '../../../src/client/index.ts';
 import { type Member, QuorateError } from '../../../src/common/base/index.ts';
 import { SystemRandom, systemClock } from '../../../src/common/platform/index.ts';
-import { ClientNetwork, DirectNetwork, LinkProxy, targetOf } from '../links/proxy.ts';
+import { clientOptions, type Settings } from '../../../test/support/launch/settings.js';
+import {
+  ClientNetwork,
+  type ClientTls,
+  DirectNetwork,
+  LinkProxy,
+  targetOf,
+} from '../links/proxy.ts';
 import { socketOwner } from '../links/socket-owner.ts';
 import { LinkTable, type Target } from '../links/table.ts';
 import { eventually } from '../waiting.ts';
@@ -30,13 +37,17 @@ export class Fleet {
   readonly #clients = new Set<string>();
   #nextId: bigint;
   #founded = false;
+  #token: string | undefined;
 
   constructor(machines: readonly Machine[], style: MachineStyle) {
     this.machines = machines;
     this.#style = style;
     this.#nextId = BigInt(machines.length) + 1n;
     this.admin = createClient({
-      network: new DirectNetwork((address) => this.#locate(address)),
+      network: new DirectNetwork(
+        (address) => this.#locate(address),
+        clientOptions(style.settings).tls,
+      ),
       clock: systemClock,
       random: new SystemRandom(),
       servers: machines.map(({ address }) => address),
@@ -50,6 +61,10 @@ export class Fleet {
   /** Reports a finding that fails the run. */
   report(finding: string): void {
     this.#style.report(finding);
+  }
+
+  get settings(): Settings {
+    return this.#style.settings;
   }
 
   get manual(): boolean {
@@ -83,6 +98,8 @@ export class Fleet {
       if (this.manual && machine !== this.machines[0]) await this.enrol(machine);
     }
     await this.settled(FORM_LIMIT_MS);
+    if (this.settings.tokens)
+      this.#token = await this.admin.cluster.tokens.add('chaos', { databases: '*' });
   }
 
   /** Starts the process of a machine with the data on its disk. */
@@ -94,7 +111,11 @@ export class Fleet {
   }
 
   /** Returns the network of a client with links of its own. `without`: dialling this machine fails at once. */
-  network(name: string, without?: Machine): ClientNetwork {
+  network(
+    name: string,
+    without?: Machine,
+    tls: ClientTls = clientOptions(this.settings).tls,
+  ): ClientNetwork {
     this.#clients.add(name);
     return new ClientNetwork(
       name,
@@ -104,13 +125,28 @@ export class Fleet {
         return this.#locate(address);
       },
       () => this.#clients.delete(name),
+      tls,
     );
   }
 
   /** Returns a client with links of its own. */
   client(name: string, without?: Machine): FleetClient {
-    const network = this.network(name, without);
+    return this.#client(name, without, clientOptions(this.settings));
+  }
+
+  /** Like `client`, but with a token instead of the certificate if the settings have tokens. */
+  application(name: string): FleetClient {
+    return this.#client(name, undefined, clientOptions(this.settings, this.#token));
+  }
+
+  #client(
+    name: string,
+    without: Machine | undefined,
+    { tls, token }: ReturnType<typeof clientOptions>,
+  ): FleetClient {
+    const network = this.network(name, without, tls);
     const client = createClient({
+      token,
       network,
       clock: systemClock,
       random: new SystemRandom(),

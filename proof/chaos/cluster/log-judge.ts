@@ -2,6 +2,8 @@
 const EXPECTED: readonly RegExp[] = [
   // The harness fills the disk.
   /ENOSPC|no space|disk (is )?full|DISK_FULL/i,
+  // The keys of the tests are in the repository.
+  /^quorate: every user on this host can read the key file/,
 ];
 
 /** Returns what is wrong with a line that a node wrote on standard error; undefined if it is expected. */

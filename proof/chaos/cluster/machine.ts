@@ -2,6 +2,14 @@ import { cpSync, lstatSync, mkdirSync } from 'node:fs';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { parseAddress } from '../../../src/common/base/index.ts';
+import { httpRequest } from '../../../test/support/launch/http-request.js';
+import {
+  clientOptions,
+  nodeFlags,
+  nodeOptions,
+  SECRET_FILES,
+  type Settings,
+} from '../../../test/support/launch/settings.js';
 import type { ApplicationOptions } from './application.ts';
 import { complaint } from './log-judge.ts';
 import { NodeProcess } from './node-process.ts';
@@ -30,7 +38,7 @@ const RESTART_MS = 500;
 export interface MachineStyle {
   readonly root: string;
   readonly port: number;
-  readonly threads: boolean;
+  readonly settings: Settings;
   /** Whether each node is embedded in an application, instead of being run by `quorate start`. Roles must be 'auto'. */
   readonly isEmbedded: boolean;
   /** 'manual': the harness gives each member its id and its role. */
@@ -105,6 +113,16 @@ export class Machine {
     return this.process.start([...(this.stallingDisk?.launcher ?? []), ...command]);
   }
 
+  /** Sends a request to its HTTP port: a POST if there is a `body`. */
+  request(path: string, timeoutMs: number, body?: string): ReturnType<typeof httpRequest> {
+    const signal = AbortSignal.timeout(timeoutMs);
+    return httpRequest(this.httpAddress + path, {
+      ...clientOptions(this.#style.settings),
+      body,
+      signal,
+    });
+  }
+
   /** `keep`: copies the content of a small disk, which is removed. */
   destroy(keep: boolean): void {
     this.process.destroy();
@@ -152,17 +170,19 @@ export class Machine {
   }
 
   #application(join: readonly string[]): string[] {
-    const { threads, electionTimeoutMs, heartbeatMs, backups } = this.#style;
+    const { settings, electionTimeoutMs, heartbeatMs, backups } = this.#style;
+    const drawn = nodeOptions(settings);
+    const backup = { everyMs: BACKUP_MS, keep: BACKUPS_KEPT, encryptionKey: drawn.encryptionKey };
     const node: ApplicationOptions['node'] = {
       dir: this.process.directory,
       address: this.address,
       bind: this.bind,
       http: { address: this.httpAddress, consistency: this.httpConsistency, dashboard: 'off' },
-      threads,
+      ...drawn,
       electionTimeoutMs,
       heartbeatMs,
       snapshot: { threshold: this.snapshotEntries, trailing: SNAPSHOT_TRAILING },
-      ...(backups && { backup: { everyMs: BACKUP_MS, to: backups, keep: BACKUPS_KEPT } }),
+      ...(backups && { backup: { ...backup, to: backups } }),
       ...(join.length === 0 ? { start: 'bootstrap' } : { join }),
     };
     const options: ApplicationOptions = { node, listen: parseAddress(this.applicationAddress) };
@@ -191,8 +211,7 @@ export class Machine {
       'json',
       '--log-level',
       'debug',
-      '--threads',
-      style.threads ? 'on' : 'off',
+      ...nodeFlags(style.settings),
       '--election-timeout',
       String(style.electionTimeoutMs),
       '--heartbeat',
@@ -214,6 +233,7 @@ export class Machine {
             `${BACKUP_MS}ms`,
             '--keep',
             String(BACKUPS_KEPT),
+            ...(style.settings.encryption ? ['--backup-key-file', SECRET_FILES.encryptionKey] : []),
           ]),
       ...(style.roles === 'manual' ? this.#manual(join) : this.#automatic(join)),
     ];

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import type { Settings } from '../../../test/support/launch/settings.js';
 import { buildCNode } from './c-node.ts';
 import { Fleet } from './fleet.ts';
 import { Machine, type MachineStyle } from './machine.ts';
@@ -15,7 +16,7 @@ const PORTS = 10_000;
 export interface StageOptions {
   readonly nodes: number;
   readonly cNodes: number;
-  readonly threads: boolean;
+  readonly settings: Settings;
   /** Whether the nodes are embedded in applications that run pipelined transactions. */
   readonly pipelinedClients?: boolean;
   /**
@@ -69,7 +70,7 @@ export class Stage {
     const style: Omit<MachineStyle, 'report' | 'excuse'> = {
       root,
       port: PORT_FIRST + (process.pid % PORTS),
-      threads: options.threads,
+      settings: options.settings,
       isEmbedded: options.pipelinedClients === true,
       roles: options.cNodes > 0 ? 'manual' : options.roles,
       cProgram,

@@ -1,3 +1,4 @@
+import type { Settings } from '../../../test/support/launch/settings.js';
 import { Stage } from '../cluster/stage.ts';
 import { checkIntegrity, compareReplicas, restore } from '../verdict.ts';
 import { crashAfterAcknowledgement, lostTransaction, terminatedLeader } from './crash.ts';
@@ -19,13 +20,13 @@ export const CASES: readonly DirectedCase[] = [
 /** Runs one case on a cluster of its own. Resolves to the findings, and to the place of the logs if there are any. */
 export async function runDirected(
   directed: DirectedCase,
-  threads: boolean,
+  settings: Settings,
   note: (text: string) => void,
 ): Promise<{ readonly findings: readonly string[]; readonly root: string }> {
   const stage = Stage.make({
     nodes: 3,
     cNodes: 0,
-    threads,
+    settings,
     roles: 'auto',
     diskMegabytes: undefined,
   });

@@ -2,8 +2,11 @@ import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import type { Connection, Network } from '../../../src/common/base/index.ts';
 import { parseAddress } from '../../../src/common/base/index.ts';
-import { TcpNetwork } from '../../../src/common/platform/index.ts';
+import { openNetwork } from '../../../src/common/platform/index.ts';
 import type { LinkTable, Target } from './table.ts';
+
+/** A client's certificate, or only what it trusts; undefined: no TLS. */
+export type ClientTls = Parameters<typeof openNetwork>[0];
 
 /** A listener whose connections run over the links of a table. */
 export class LinkProxy {
@@ -51,7 +54,7 @@ export class ClientNetwork implements Pick<Network, 'dial'> {
   readonly #links: LinkTable;
   readonly #locate: (address: string) => { readonly place: string; readonly target: Target };
   readonly #proxies = new Map<string, Promise<LinkProxy>>();
-  readonly #network = new TcpNetwork();
+  readonly #network: Network;
   readonly #closed: () => void;
 
   constructor(
@@ -59,7 +62,9 @@ export class ClientNetwork implements Pick<Network, 'dial'> {
     links: LinkTable,
     locate: (address: string) => { readonly place: string; readonly target: Target },
     closed: () => void,
+    tls: ClientTls,
   ) {
+    this.#network = openNetwork(tls);
     this.#name = name;
     this.#closed = closed;
     this.#links = links;
@@ -90,10 +95,11 @@ export class ClientNetwork implements Pick<Network, 'dial'> {
 
 /** The network of the harness itself, which goes directly to the nodes, whatever the links are like. */
 export class DirectNetwork implements Pick<Network, 'dial'> {
-  readonly #network = new TcpNetwork();
+  readonly #network: Network;
   readonly #locate: (address: string) => { readonly target: Target };
 
-  constructor(locate: (address: string) => { readonly target: Target }) {
+  constructor(locate: (address: string) => { readonly target: Target }, tls: ClientTls) {
+    this.#network = openNetwork(tls);
     this.#locate = locate;
   }
 

@@ -1,15 +1,18 @@
 import { connect, type Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 import { parentPort, workerData } from 'node:worker_threads';
 import { type Client, createClient } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/common/base/index.ts';
 import { SystemRandom, systemClock } from '../../../src/common/platform/index.ts';
+import { clientOptions } from '../../../test/support/launch/settings.js';
 import { PlainClient } from '../../sim/index.ts';
 import { CONNECTIONS_PER_ADDRESS } from '../cluster/machine.ts';
 import { DirectNetwork, targetOf } from '../links/proxy.ts';
 import { pause } from '../waiting.ts';
 import type { BadClientsStart, Deed, Habit } from './bad-clients.ts';
 
-const { places, database } = workerData as BadClientsStart;
+const { places, settings, database } = workerData as BadClientsStart;
+const { tls } = clientOptions(settings);
 
 const ENDLESS = 'WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n)';
 /** Far beyond the limits of the nodes, so that only a node ends what these clients have begun. */
@@ -37,7 +40,7 @@ const network = new DirectNetwork((address) => {
   const place = places.find((candidate) => candidate.address === address);
   if (place === undefined) throw new Error(`no machine has the address ${address}`);
   return { target: targetOf(place.bind) };
-});
+}, tls);
 
 function newClient(): Client {
   return createClient({
@@ -65,6 +68,13 @@ async function repeat(habit: Habit, run: (tell: Tell) => Promise<void>): Promise
   }
 }
 
+function dialAsHoarder(address: string): Socket {
+  const route = { ...targetOf(address), localAddress: HOARDER };
+  return tls === undefined
+    ? connect(route)
+    : connectTls({ ...route, ...tls, servername: 'localhost' });
+}
+
 /** Holds as many idle connections to each node as it gets, like a leaking pool. */
 function hoard(): Promise<never> {
   const held = places.map(() => new Set<Socket>());
@@ -72,9 +82,9 @@ function hoard(): Promise<never> {
     for (const [i, { bind }] of places.entries()) {
       const sockets = held[i];
       for (let n = 0; sockets !== undefined && n < DIALS_AT_ONCE && sockets.size < HOARD; n++) {
-        const socket = connect({ ...targetOf(bind), localAddress: HOARDER });
+        const socket = dialAsHoarder(bind);
         sockets.add(socket);
-        socket.on('connect', () => tell('opened'));
+        socket.on(tls === undefined ? 'connect' : 'secureConnect', () => tell('opened'));
         socket.on('error', () => undefined);
         socket.on('close', () => sockets.delete(socket));
         socket.resume().write(PLAIN_HELLO);

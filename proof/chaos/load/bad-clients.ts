@@ -1,5 +1,6 @@
 import { Worker } from 'node:worker_threads';
-import type { Machine } from '../cluster/machine.ts';
+import type { Settings } from '../../../test/support/launch/settings.js';
+import type { Fleet } from '../cluster/fleet.ts';
 
 /** Address of a node, for the thread of the bad clients. */
 export interface Place {
@@ -10,6 +11,7 @@ export interface Place {
 /** Start data of the thread. */
 export interface BadClientsStart {
   readonly places: readonly Place[];
+  readonly settings: Settings;
   /** The database of the usual clients. */
   readonly database: string;
 }
@@ -45,8 +47,12 @@ export class BadClients {
   readonly #deeds = new Map<Habit, Map<string, number>>();
   #worker: Worker | undefined;
 
-  constructor(machines: readonly Machine[], database: string) {
-    this.#start = { places: machines.map(({ address, bind }) => ({ address, bind })), database };
+  constructor({ machines, settings }: Fleet, database: string) {
+    this.#start = {
+      places: machines.map(({ address, bind }) => ({ address, bind })),
+      settings,
+      database,
+    };
   }
 
   get deeds(): Deeds {

@@ -55,16 +55,11 @@ export class HttpReads {
   }
 
   /** Returns the number that a statement gives; undefined if it has failed, as it may under faults. */
-  async #ask({ httpAddress }: Machine, sql: string): Promise<number | undefined> {
+  async #ask(machine: Machine, sql: string): Promise<number | undefined> {
     const body = JSON.stringify({ statements: [sql] });
-    const signal = AbortSignal.timeout(CALL_MS);
     try {
-      const response = await fetch(`http://${httpAddress}/${this.#database}/`, {
-        method: 'POST',
-        body,
-        signal,
-      });
-      const answer = (await response.json()) as { results?: { rows: number[][] } }[];
+      const { text } = await machine.request(`/${this.#database}/`, CALL_MS, body);
+      const answer: { results?: { rows: number[][] } }[] = JSON.parse(text);
       return answer[0]?.results?.rows[0][0];
     } catch {
       return undefined;

@@ -87,7 +87,7 @@ it.each([
 
 describe('options', () => {
   it('have defaults, and the random seed', () => {
-    expect(parseOptions([], 7)).toMatchObject({ seed: 7, nodes: 3, cNodes: 0, threads: true });
+    expect(parseOptions([], 7)).toMatchObject({ seed: 7, nodes: 3, cNodes: 0 });
     expect(parseOptions(['--seconds', '25'], 7).milliseconds).toBe(25_000);
     expect([...parseOptions(['--faults', 'kill, pause'], 7).faults]).toEqual(['kill', 'pause']);
     expect(parseOptions(['--faults', 'none'], 7).faults.size).toBe(0);
@@ -97,6 +97,15 @@ describe('options', () => {
       diskMegabytes: 512,
     });
     expect(parseOptions(['--directed', 'paused-leader'], 7).directed).toBe('paused-leader');
+  });
+
+  it('have the settings of the seed, as far as the run allows', () => {
+    const settingsOf = (...args: string[]) => parseOptions(args, 7).settings;
+    expect(settingsOf()).toMatchObject({ encryption: true, tls: true, threads: true });
+    expect(settingsOf('--threads', 'inline').threads).toBe(false);
+    expect(settingsOf('--c-nodes', '1')).toMatchObject({ encryption: true, tls: false });
+    expect(settingsOf('--seed', '8').threads).toBe(false);
+    expect(settingsOf('--seed', '8', '--clients', 'bad').threads).toBe(true);
   });
 
   it.each([

@@ -76,14 +76,10 @@ export class Observer {
   }
 
   /** Runs a query in the process of one node. */
-  async queryOn({ httpAddress }: Machine): Promise<string> {
-    const request = {
-      method: 'POST',
-      body: JSON.stringify({ statements: [READ] }),
-      signal: AbortSignal.timeout(CALL_MS),
-    };
+  async queryOn(machine: Machine): Promise<string> {
+    const body = JSON.stringify({ statements: [READ] });
     try {
-      const text = await (await fetch(`http://${httpAddress}/${DATABASE}/`, request)).text();
+      const { text } = await machine.request(`/${DATABASE}/`, CALL_MS, body);
       return JSON.parse(text)[0]?.results?.rows.length === 1 ? '' : text;
     } catch (error) {
       return messageOf(error);
@@ -95,13 +91,8 @@ export class Observer {
   }
 
   async #passing(path: string): Promise<readonly Machine[]> {
-    const passes = async ({ httpAddress }: Machine): Promise<boolean> => {
-      const response = await fetch(`http://${httpAddress}${path}`, {
-        signal: AbortSignal.timeout(CHECK_MS),
-      });
-      await response.text();
-      return response.status === 200;
-    };
+    const passes = async (machine: Machine): Promise<boolean> =>
+      (await machine.request(path, CHECK_MS)).status === 200;
     const { machines } = this.#fleet;
     const results = await Promise.all(
       machines.map((machine) => passes(machine).catch(() => false)),
