@@ -24,7 +24,7 @@ const TABLES = `
   CREATE TABLE part (parent_id INTEGER REFERENCES parent (id) ON DELETE CASCADE);
   CREATE TABLE note (parent_id INTEGER REFERENCES parent (id) ON DELETE SET NULL);
   CREATE TABLE bill (parent_id INTEGER REFERENCES parent (id));
-  INSERT INTO shop VALUES (1, 's');
+  INSERT INTO shop VALUES (1, ${LARGE_TEXT});
   INSERT INTO parent VALUES (1, 'a', 'red', 1), (2, ${LARGE_TEXT}, 'blue', 1);
   INSERT INTO part VALUES (1), (1), (2);
   INSERT INTO note VALUES (1), (2);

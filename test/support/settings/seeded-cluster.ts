@@ -49,12 +49,18 @@ export class SeededCluster {
   #token: string | undefined;
   /** Why a node has stopped by itself. */
   #stopReason: string | undefined;
+  #isStopReported = false;
 
   constructor(seed: number, options: ClusterOptions = {}) {
     this.settings = { ...drawSettings(seed), ...options.fixed };
     this.#options = options;
     reportOnFailure(seed, this.settings);
-    afterEach(() => this.#checkRunning());
+    afterEach(() => {
+      // Later tests may use another cluster.
+      if (this.#isStopReported || this.#stopReason === undefined) return;
+      this.#isStopReported = true;
+      this.#checkRunning();
+    });
     afterAll(() => this.#stop());
   }
 
