@@ -4,8 +4,8 @@ set -euo pipefail
 cd "$(dirname "$0")"
 ec=(-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes)
 
-own() { # NAME: a certificate that has signed itself
-  openssl req -x509 "${ec[@]}" -days 36500 -keyout "$1.key" -out "$1.crt" -subj "/CN=$1" -addext "subjectAltName=DNS:$1"
+own() { # NAME [ALTERNATIVE-NAMES]: a certificate that has signed itself
+  openssl req -x509 "${ec[@]}" -days 36500 -keyout "$1.key" -out "$1.crt" -subj "/CN=$1" -addext "subjectAltName=${2:-DNS:$1}"
 }
 limited() { # NAME: one that has signed itself and may sign nothing, as those of MicroK8s
   openssl req -x509 "${ec[@]}" -days 36500 -keyout "$1.key" -out "$1.crt" -subj "/CN=$1" -addext "subjectAltName=DNS:$1" \
@@ -31,6 +31,7 @@ dated() { # NAME FROM TO [ORIGINAL]: one that has signed itself and is valid bet
 }
 
 own shared
+own cluster DNS:quorate,DNS:localhost,IP:127.0.0.1
 own stranger
 own authority
 issued node DNS:localhost,IP:127.0.0.1

@@ -35,11 +35,11 @@ const TESTDATA = join(
   'testdata',
 );
 
-/** The secrets of all nodes and clients. The certificate names localhost and 127.0.0.1. */
+/** The secrets of all nodes and clients. As in the recipe, the certificate has signed itself. It names localhost and 127.0.0.1. */
 export const SECRET_FILES = {
-  cert: join(TESTDATA, 'tls/node.crt'),
-  key: join(TESTDATA, 'tls/node.key'),
-  ca: join(TESTDATA, 'tls/authority.crt'),
+  cert: join(TESTDATA, 'tls/cluster.crt'),
+  key: join(TESTDATA, 'tls/cluster.key'),
+  ca: join(TESTDATA, 'tls/cluster.crt'),
   encryptionKey: join(TESTDATA, 'encryption.key'),
 };
 
