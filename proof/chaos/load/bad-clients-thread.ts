@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createSecureContext } from 'node:tls';
 import { parentPort, workerData } from 'node:worker_threads';
 import { type Client, createClient } from '../../../src/client/index.ts';
 import { QuorateError } from '../../../src/common/base/index.ts';
@@ -13,6 +13,8 @@ import type { BadClientsStart, Deed, Habit } from './bad-clients.ts';
 
 const { places, settings, database } = workerData as BadClientsStart;
 const { tls } = clientOptions(settings);
+/** Parsing the certificates for each of the hoarder's connections would hold up the other bad clients. */
+const secureContext = tls && createSecureContext(tls);
 
 const ENDLESS = 'WITH RECURSIVE n(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM n)';
 /** Far beyond the limits of the nodes, so that only a node ends what these clients have begun. */
@@ -72,7 +74,7 @@ function dialAsHoarder(address: string): Socket {
   const route = { ...targetOf(address), localAddress: HOARDER };
   return tls === undefined
     ? connect(route)
-    : connectTls({ ...route, ...tls, servername: 'localhost' });
+    : connectTls({ ...route, secureContext, servername: 'localhost' });
 }
 
 /** Holds as many idle connections to each node as it gets, like a leaking pool. */
