@@ -98,11 +98,12 @@ export function parseOptions(args: readonly string[], drawnSeed: number): ChaosO
   const baseMegabytes =
     cNodes === 0 && clients !== 'bad' ? SMALL_DISK_MEGABYTES : ROOMY_DISK_MEGABYTES;
   const seed = count('--seed', values.seed, 0, 2 ** 32 - 1) ?? drawnSeed;
-  // These runs judge how long calls wait. Without threads, a slow statement or disk holds up the whole node.
+  // These runs judge how long calls wait. Without threads, a slow statement or disk holds up the whole node, and with
+  // the smallest memory it has only one reader.
   const judgesWaiting = clients === 'bad' || values.signals !== undefined;
   const settings: Settings = {
     ...drawSettings(seed),
-    ...(judgesWaiting ? { threads: true } : {}),
+    ...(judgesWaiting ? { threads: true, smallestMemory: false } : {}),
     ...(threads === undefined ? {} : { threads: threads === 'threads' }),
     ...(cNodes > 0 ? WITH_C_NODES : {}),
   };
