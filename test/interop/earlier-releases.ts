@@ -33,6 +33,8 @@ export const RELEASE_0_4 = '9a9cb9a2';
 export const RELEASE_0_5 = '82eb4eff';
 /** Version 0.6.0, whose leaders dial their replicas. */
 export const RELEASE_0_6 = '3b6085a2';
+/** Version 0.7.0, whose client repeats a write with an idempotency key after any error. */
+export const RELEASE_0_7 = '287a2d50';
 
 export interface Release {
   readonly commit: string;

@@ -8,6 +8,7 @@ import { type Connection, withResolvers } from '../../dist/common/base/index.js'
 import { openNetwork } from '../../dist/common/platform/tls/tls.js';
 import { connect } from '../../dist/index.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
+import { expectAnswersOrErrors, OVERFLOW } from '../support/processes/deep-trials.ts';
 import { FaultyHost, prepareFaults } from '../support/processes/faults.ts';
 import { votersAmong } from '../support/processes/members.ts';
 import { installPackages } from '../support/processes/packages.ts';
@@ -99,6 +100,10 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
       expect(code, stderr).toBe(0);
       expect(stdout).toBe('before: 500000\nafter: 1000000\n');
     },
+  );
+
+  test.each(RUNTIMES)('a stack overflow in %s costs only its statement (E15)', (_name, run) =>
+    expectAnswersOrErrors(run, [OVERFLOW]),
   );
 
   test.each(RUNTIMES)('a replica is refused in %s', async (_name, run) => {

@@ -49,11 +49,11 @@ const tripling = (from: string): string =>
 
 export const SHAPES = {
   'inlined sums': {
-    sizes: [30, 600],
+    sizes: [20, 600],
     make: (n) => ({ query: chain(n, longSum), expected: n * TERMS }),
   },
   'inlined sums in views': {
-    sizes: [30, 600],
+    sizes: [20, 600],
     make: (n) => ({ schema: views(n, longSum), query: `SELECT a FROM c${n}`, expected: n * TERMS }),
   },
   'inlined CASE': { sizes: [9, 40], make: (n) => ({ query: chain(n, tripling), expected: n }) },

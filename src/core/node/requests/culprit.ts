@@ -1,4 +1,6 @@
-import { isKeyedRetry } from '../compat/requests/keyed-retry.ts';
+import { NO_RESULT } from '../../../common/wire/index.ts';
+import type { RequestEnd } from '../../machine/index.ts';
+import { endsClientSavepoint, isKeyedRetry } from '../compat/requests/older-retries.ts';
 import type { Caller, NodeRequest, RequestFailure } from '../contract.ts';
 
 /** How long a node that stops at a statement keeps its connections, so that the client gets its final errors, in ms. */
@@ -23,9 +25,14 @@ export class Culprit {
     this.failure = failure;
   }
 
-  isFollowedBy({ request, session, caller }: Request): boolean {
+  /** Returns the answer to a request that the stopping node cannot run; undefined = it is unrelated, and may be retried. */
+  answerTo({ request, session, caller }: Request): RequestEnd | undefined {
     const first = this.request;
-    if (session !== undefined && session === first.session) return true;
-    return caller === first.caller && isKeyedRetry(first.request, request);
+    const isOfSession = session !== undefined && session === first.session;
+    if (isOfSession && endsClientSavepoint(request)) return { kind: 'done', results: [NO_RESULT] };
+    const isRetry = caller === first.caller && isKeyedRetry(first.request, request);
+    return isOfSession || isRetry
+      ? { kind: 'failed', failure: this.failure, results: [] }
+      : undefined;
   }
 }
