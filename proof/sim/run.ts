@@ -1,5 +1,7 @@
 import type { Client as ClusterClient, Database } from '../../src/client/index.ts';
 import { randomBelow, type ThresholdName } from '../../src/common/base/index.ts';
+import { DefectRun, type Strike } from './defects/defect-run.ts';
+import { PlantedDefects } from './defects/planted-defects.ts';
 import { Violation } from './invariants/violation.ts';
 import { CatchUpRun } from './online/catch-up-run.ts';
 import { OnlineRun } from './online/online-run.ts';
@@ -79,6 +81,8 @@ export interface RunReport {
   readonly replicas: ReplicaCounts;
   /** Number of connections that nodes have opened as relays. */
   readonly relayed: number;
+  /** Only in the profile `defects`. */
+  readonly strikes?: readonly Strike[] | undefined;
   /** Equal for equal seeds. */
   readonly traceHash: string;
 }
@@ -132,6 +136,7 @@ class Run {
   readonly #secondCluster: SecondCluster | undefined;
   readonly #online: OnlineRun | CatchUpRun | undefined;
   readonly #swarm: SwarmRun | undefined;
+  readonly #defects: DefectRun | undefined;
   /** What the clients run. */
   readonly #workload: Pick<Workload, 'step' | 'check'>;
   /** When the faults began. */
@@ -145,12 +150,15 @@ class Run {
     const skipped = new Set(this.#reduction.skip);
     this.#faults = faults.filter(({ number }) => !skipped.has(number));
     const reduced = reduceProfile(profile, this.#reduction);
-    this.#world = new World(options, options.seed, reduced, options.trace);
+    const defects = reduced.hasDefects ? new PlantedDefects() : undefined;
+    this.#world = new World({ ...options, defects }, options.seed, reduced, options.trace);
+    this.#defects = defects && new DefectRun(this.#world, defects);
     if (reduced.secondCluster) this.#secondCluster = new SecondCluster(this.#world);
     if (reduced.migratesOnline) this.#online = new OnlineRun(this.#world, options.module);
     if (reduced.outrunsMigration) this.#online = new CatchUpRun(this.#world);
     if (reduced.swarm) this.#swarm = new SwarmRun(this.#world, reduced.swarm, () => this.#isCalm);
-    this.#workload = options.workload ?? this.#online ?? this.#swarm ?? this.#world.mix;
+    this.#workload =
+      options.workload ?? this.#online ?? this.#swarm ?? this.#defects ?? this.#world.mix;
   }
 
   /** Whether programs run without pauses now. */
@@ -179,6 +187,7 @@ class Run {
     await world.form();
     if (this.#online) await world.drive(this.#online.prepare(), LIVENESS_MS * 4, 'the first rows');
     if (this.#swarm) await world.drive(this.#swarm.prepare(), LIVENESS_MS * 4, 'the shop to open');
+    if (this.#defects) await world.drive(this.#defects.prepare(), LIVENESS_MS, 'a table');
     world.network.faults = profile.network;
     this.#beganMs = world.scheduler.now();
     world.note('faults begin');
@@ -350,6 +359,7 @@ class Run {
       crossed: crossedThresholds(),
       replicas: this.#world.replicas.counts,
       relayed: this.#world.relayFaults.connections,
+      strikes: this.#defects?.strikes,
       traceHash: trace.toString(),
     };
   }

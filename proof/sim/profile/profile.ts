@@ -65,6 +65,8 @@ export interface Profile {
   readonly migratesOnline?: boolean | undefined;
   /** Whether the clients insert faster than the first batches of a migration copy, until it has ended. */
   readonly outrunsMigration?: boolean | undefined;
+  /** Whether some statements meet a defect wherever they run. The run has no other faults. */
+  readonly hasDefects?: boolean | undefined;
   /** Default: that of the product. */
   readonly transactionBytes?: number | undefined;
   /** Checks the health signals in one scenario, which decides how long the run takes. */
@@ -82,9 +84,9 @@ export interface Profile {
   readonly isLikeProduction?: boolean | undefined;
 }
 
-/** Whether the run has no faults at all, so that no client is ever cut off. */
-export function isFaultless({ swarm }: Profile): boolean {
-  return swarm?.features.includes('faults') === false;
+/** Whether the run has no faults of hosts or links, so that no client is ever cut off. */
+export function isFaultless({ swarm, hasDefects }: Profile): boolean {
+  return hasDefects === true || swarm?.features.includes('faults') === false;
 }
 
 /**
@@ -126,6 +128,7 @@ export const PROFILE_NAMES = [
   'catch-up',
   'swarm',
   'spares',
+  'defects',
 ] as const;
 export type ProfileName = (typeof PROFILE_NAMES)[number];
 
@@ -462,6 +465,25 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
         },
       };
     }
+    case 'defects':
+      // A client that misses the final error of its statement may rightly take it to the next node.
+      return {
+        ...profile,
+        ...still,
+        ...timersOf({ electionTimeoutMs: 600 }),
+        hasDefects: true,
+        isConcurrent: true,
+        nodes: 3,
+        addresses: 3,
+        clients: 6,
+        thinkMs: pick(800, 1600),
+        patience: 1,
+        network: { ...CALM_NETWORK, latencyMs: pick(0.05, 0.5, 5), jitterMs: pick(0.05, 2) },
+        diskLatencyMs: { min: 0.05, max: pick(0.2, 2) },
+        ports: { lowestMs: 0, highestMs: pick(0, 1), holdRate: pick(0, 0.1), holdMs: 10 },
+        slowStatements: NO_SLOW_STATEMENTS,
+        faultWeights: {},
+      };
     case 'clock':
       return { ...profile, ...still, clockSkew: pick(0.05, 0.3, 0.6), wallJumpMs: YEAR_MS };
   }

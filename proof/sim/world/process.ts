@@ -1,30 +1,22 @@
 import {
   assert,
   type Clock,
+  type DefectThread,
   type HashFactory,
   hangUp,
   type Logger,
   type LogIndex,
   type LogLevel,
   logIndex,
-  must,
   type Network,
   type NodeId,
   type Port,
   QuorateError,
   SeededRandom,
 } from '../../../src/common/base/index.ts';
-import {
-  PAGES_NAME,
-  type PlacedDatabase,
-  type ReadStoredPage,
-} from '../../../src/common/cluster/index.ts';
-import {
-  encodeSnapshotDatabase,
-  encodeSnapshotHeader,
-  READS_FORMAT_2,
-  SERVES_REPLICAS,
-} from '../../../src/common/wire/index.ts';
+import { PAGES_NAME } from '../../../src/common/cluster/index.ts';
+import { READS_FORMAT_2, SERVES_REPLICAS } from '../../../src/common/wire/index.ts';
+import type { Faults } from '../../../src/core/engine/index.ts';
 import type { Recovered } from '../../../src/core/log/index.ts';
 import type {
   FromMachine,
@@ -59,6 +51,7 @@ import { WorkingClock } from '../twins/working-clock.ts';
 import type { LogFormats } from './log-formats.ts';
 import { CURRENT_CODE, type NodeCode } from './node-code.ts';
 import { ThreadDirectories } from './thread-directories.ts';
+import { watchedMachinePort } from './watched-machine-port.ts';
 import { type Arrival, watchedServices } from './watched-services.ts';
 
 /** Codes with which a node refuses a damaged directory. */
@@ -66,6 +59,13 @@ const DAMAGE: ReadonlySet<string> = new Set(['LOG_DAMAGED', 'FORMAT_UNSUPPORTED'
 
 /** Greatest error of a clock's speed for which read leases are made. With worse clocks, nodes here grant none. */
 const LEASE_SKEW = 0.2;
+
+/** Plants defects in statements. */
+export interface DefectSource {
+  faultsOn(member: SimulatedProcess, thread: DefectThread): Faults;
+  /** Returns whether a planted defect is the reason why a node has stopped. Throws Violation if it must not stop it. */
+  stops(member: SimulatedProcess, reason: string): boolean;
+}
 
 /** The surroundings that all processes of a run share. */
 export interface Environment {
@@ -113,6 +113,7 @@ export interface Environment {
   /** Whether other nodes can connect to a node. Clients always can. */
   readonly acceptsNodes: boolean;
   readonly formats: LogFormats;
+  readonly defects: DefectSource | undefined;
   readonly trace: TraceHash;
   log(level: LogLevel, host: string, message: string): void;
   /** Adds a note for readers of the trace. */
@@ -273,7 +274,17 @@ export class SimulatedProcess {
       // The next start does without it.
       this.stop(false);
       void this.start('resume');
-    } else this.#environment.failed(error);
+    } else if (this.#isPlanted(error)) this.stop(false);
+    else this.#environment.failed(error);
+  }
+
+  #isPlanted(error: unknown): boolean {
+    try {
+      return this.#environment.defects?.stops(this, String(error)) === true;
+    } catch (violation) {
+      this.#environment.failed(violation);
+      return false;
+    }
   }
 
   /** Makes one of the next disk calls fail; `then` is called when the process has died of it. */
@@ -417,6 +428,8 @@ export class SimulatedProcess {
     const temporaryFile = this.temporaryFiles.create;
     // In other runs, all threads look into the machine's own directory, as with the option `threads: false`.
     const threads = isLikeProduction && !released ? new ThreadDirectories(clock, files) : undefined;
+    const faultsOn = (thread: DefectThread): Faults | undefined =>
+      this.#environment.defects?.faultsOn(this, thread);
     const threadClock = (): Clock =>
       this.#environment.hasWorkingClocks ? new WorkingClock(clock) : clock;
     const { entryPages, transactionBytes } = this.#environment;
@@ -430,6 +443,7 @@ export class SimulatedProcess {
       random: own,
       limits,
       readPlace: files.pageReader(),
+      faults: faultsOn('sql'),
       temporaryFile,
     });
     // The file for pages stays open for as long as the node runs.
@@ -443,6 +457,7 @@ export class SimulatedProcess {
       directory: threads?.reader ?? directory,
       temporaryFile,
       limits: { transactionBytes },
+      faults: faultsOn('reader'),
     });
     const published = {
       module: () => module,
@@ -451,20 +466,35 @@ export class SimulatedProcess {
       directory: () => directory,
       engineBytes: code.LIMITS.engineBytes,
     };
+    const recorder = new code.NodeRecorder(clock, log);
     const readMemory = new SharedArrayBuffer(SHARED_READ_STATE_BYTES);
     const reads = new SharedReadState(clock, readMemory);
     // Today's programs cannot read the memory of another version. They use the network then.
     this.published = released
       ? undefined
-      : { ...published, directory: () => threads?.application ?? directory, reads };
+      : {
+          ...published,
+          directory: () => threads?.application ?? directory,
+          reads,
+          faults: faultsOn('application'),
+          onDefect: recorder.defects.add,
+        };
     this.threads = released ? undefined : { machine, reader: readerThread };
     const grantsLeases = !released && this.#environment.clockSkew <= LEASE_SKEW;
     if (grantsLeases)
       this.#environment.invariants.leases.started(this.id, () => reads.leased()?.index);
-    const forks = hasShortReader ? code.Forks.short(published) : undefined;
+    const forks = hasShortReader
+      ? code.Forks.short({ ...published, faults: faultsOn('consensus') })
+      : undefined;
     const disk = this.disk.mount();
-    const port = this.#watched(nodeEnd, files.pageReader());
-    const recorder = new code.NodeRecorder(clock, log);
+    const port = watchedMachinePort(nodeEnd, {
+      id: this.id,
+      invariants: this.#environment.invariants,
+      formats,
+      readPlace: files.pageReader(),
+      isDamaged: () => this.damaged,
+      guard: (check) => this.#guard(check),
+    });
     const found = await code.FoundDirectory.read(disk, port, recorder.work);
     const node = await code.Node.start(
       {
@@ -592,90 +622,6 @@ export class SimulatedProcess {
           if (message.kind === 'submit' && message.work.action === 'dry-run') this.onDryRun?.();
           handler(message);
         }),
-    };
-  }
-
-  /** Returns the node's port to its machine, and checks what is applied. */
-  #watched(
-    port: Port<ToMachine, FromMachine>,
-    readPlace: ReadStoredPage,
-  ): Port<ToMachine, FromMachine> {
-    /** Entries that were created and not published, in order. */
-    const seals = new Map<string, Uint8Array[]>();
-    const key = (seal: { epoch: number; database: string; sequence: number }): string =>
-      `${seal.epoch}/${seal.database}/${seal.sequence}`;
-    const { invariants } = this.#environment;
-    /** Snapshots in progress, with the chunks read so far. `isWhole`: all pages are read. */
-    const cuts = new Map<
-      number,
-      { index: LogIndex; readonly chunks: Uint8Array[]; isWhole: boolean }
-    >();
-    /** Content of the page file at this start. */
-    let start: { readonly index: LogIndex; readonly placed: readonly PlacedDatabase[] } | undefined;
-    return {
-      post: (message, transfer) => {
-        if (message.kind === 'restore-begin' && message.placed !== undefined) {
-          start = { index: message.index, placed: message.placed };
-        } else if (message.kind === 'restore-begin') start = undefined;
-        else if (message.kind === 'restore-end' && message.commit && start !== undefined) {
-          const { index, placed } = start;
-          if (!this.damaged) {
-            this.#guard(() => invariants.starts(this.id, index, placed, readPlace));
-          }
-        } else if (message.kind === 'cut' && message.database === undefined) {
-          cuts.set(message.id, { index: logIndex(0), chunks: [], isWhole: false });
-        } else if (message.kind === 'read-cut') {
-          const cut = cuts.get(message.id);
-          if (cut !== undefined) cut.isWhole = true;
-        } else if (message.kind === 'release-cut') cuts.delete(message.id);
-        else if (message.kind === 'apply') {
-          this.#guard(() => invariants.applies(this.id, message.index, message.command));
-          port.post({ ...message, command: this.formats.applied(this.id, message.command) });
-          return;
-        } else if (message.kind === 'install' && message.isProposed !== false) {
-          // A released version has no such field, and proposes all of them.
-          const { database, changes } = message;
-          const command = must(changes.command, 'a commit without changes');
-          seals.set(key({ ...changes, database }), [command]);
-        } else if (message.kind === 'publish') {
-          const command = must(seals.get(key(message))?.shift(), 'published what was not sealed');
-          if (message.isLast) seals.delete(key(message));
-          this.#guard(() => invariants.applies(this.id, message.index, command));
-        }
-        port.post(message, transfer);
-      },
-      onMessage: (handler) =>
-        port.onMessage((message) => {
-          if (message.kind === 'seal') {
-            const entries = seals.get(key(message));
-            if (entries === undefined) seals.set(key(message), [message.command]);
-            else entries.push(message.command);
-          } else if (message.kind === 'answer' && message.end?.kind === 'failed') {
-            const { failure } = message.end;
-            this.#guard(() => this.formats.checkFailure(this.id, failure.message));
-          } else if (message.kind === 'cut') {
-            const cut = cuts.get(message.id);
-            if (cut !== undefined) {
-              cut.index = message.index;
-              cut.chunks.push(encodeSnapshotHeader(message.databases.length));
-            }
-          } else if (message.kind === 'cut-changes') {
-            const cut = cuts.get(message.id);
-            if (message.error !== undefined) cuts.delete(message.id);
-            else if (cut?.isWhole) {
-              for (const { database: name, pages, numbers, images } of message.changes) {
-                if (numbers[0] === 1) cut.chunks.push(encodeSnapshotDatabase({ name, pages }));
-                cut.chunks.push(images.slice());
-              }
-              if (message.changes.length === 0) {
-                this.#guard(() => invariants.snapshot(this.id, cut.index, cut.chunks));
-              }
-            }
-          }
-          handler(message);
-        }),
-      drain: () => port.drain(),
-      close: () => port.close(),
     };
   }
 

@@ -33,7 +33,7 @@ import { Fleet } from './fleet.ts';
 import { LogFormats } from './log-formats.ts';
 import type { NodeCode } from './node-code.ts';
 import { OlderMembers } from './older-members.ts';
-import type { Environment, SimulatedProcess } from './process.ts';
+import type { DefectSource, Environment, SimulatedProcess } from './process.ts';
 import { HostingProgram } from './program.ts';
 import { RelayFaults } from './relay-faults.ts';
 import { Replicas } from './replicas/replicas.ts';
@@ -67,6 +67,7 @@ export interface Platform {
   readonly encryptedDisk?: (seed: number) => DiskView;
   /** The code of an older release. With it, every run with migrations or concurrent transactions begins with members that run it. */
   readonly olderCode?: NodeCode | undefined;
+  readonly defects?: DefectSource | undefined;
 }
 
 /** How a client reaches its cluster. By default it knows all addresses of the first one, and has all rights. */
@@ -188,6 +189,7 @@ export class World {
       acceptsNodes: true,
       formats: new LogFormats(this.stream('log formats'), profile),
       olderCode: platform.olderCode,
+      defects: platform.defects,
       trace,
       log: (level: LogLevel, host: string, message: string) => this.#log(level, host, message),
       note: (host: string, text: string) => this.note(text, host),
