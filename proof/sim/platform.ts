@@ -23,10 +23,15 @@ const KEYS = parseFileKeys(KEY_FILE);
 
 let sqlite: WebAssembly.Module | undefined;
 
-/** SQLite from the development dependency. It is compiled once for all runs and test files of a process. */
-export function loadSqlite(): WebAssembly.Module {
+/** Reads SQLite's WASM file from the development dependency. */
+export function readSqlite(): Uint8Array<ArrayBuffer> {
   const require = createRequire(import.meta.url);
-  sqlite ??= compileSqlite(readFileSync(require.resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm')));
+  return readFileSync(require.resolve('@sqlite.org/sqlite-wasm/sqlite3.wasm'));
+}
+
+/** SQLite is compiled once for all runs and test files of a process. */
+export function loadSqlite(): WebAssembly.Module {
+  sqlite ??= compileSqlite(readSqlite());
   return sqlite;
 }
 

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DamagedPage, DiskError } from '../../../src/common/base/index.ts';
+import { readSqlite } from '../platform.ts';
 import type { NodeCode } from '../world/node-code.ts';
 
 /** Build 4 of 0.1.0, the last release that cannot serve old names. */
@@ -13,6 +14,7 @@ const OLDER_RELEASE = '1076d65c';
 const ENTRY = `
 export { DamagedPage, DiskError, LIMITS } from './src/common/base/index.ts';
 export { NodeRecorder } from './src/common/metrics/index.ts';
+export { compileSqlite } from './src/core/engine/index.ts';
 export { Forks, Machine, Reader, ShortReader } from './src/core/machine/index.ts';
 export { FoundDirectory, Node } from './src/core/node/index.ts';
 export { SlotArena } from './src/core/pages/index.ts';
@@ -41,7 +43,7 @@ async function load(): Promise<NodeCode> {
         error instanceof current || Object.prototype.isPrototypeOf.call(prototype, Object(error));
       Object.defineProperty(code[name], Symbol.hasInstance, { value });
     }
-    return code;
+    return { ...code, module: code.compileSqlite(readSqlite()) };
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }

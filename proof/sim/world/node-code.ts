@@ -7,6 +7,8 @@ import { Server } from '../../../src/core/server/index.ts';
 
 /** The parts from which a simulated process assembles its node. A released version has the same ones. */
 export interface NodeCode {
+  /** SQLite as a release compiles it, since each one patches it in its own way. Default: today's. */
+  readonly module?: WebAssembly.Module;
   readonly LIMITS: typeof LIMITS;
   readonly NodeRecorder: typeof NodeRecorder;
   readonly Forks: typeof Forks;

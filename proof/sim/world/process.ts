@@ -393,10 +393,11 @@ export class SimulatedProcess {
   }
 
   async #assemble(clock: ProcessClock, mode: 'bootstrap' | 'wait' | 'resume'): Promise<Node> {
-    const { module, random, ports, network, hash, formats, isLikeProduction } = this.#environment;
+    const { random, ports, network, hash, formats, isLikeProduction } = this.#environment;
     const isOlder = this.#environment.startsOlder(this.id);
     const released = isOlder ? this.#environment.olderCode : undefined;
     const code = released ?? CURRENT_CODE;
+    const { module = this.#environment.module } = code;
     this.servesReplicas =
       !isOlder && !formats.isOlder(this.id) && !this.#environment.isReticent(this.id);
     const format = formats.starts(this.id);
