@@ -31,6 +31,7 @@ export * from './client-entry.ts';
 export type { Limits, LogLevel } from './common/base/public.ts';
 export type {
   DatabaseMeasurements,
+  DefectCounts,
   LogMeasurements,
   MemberMeasurements,
   MemoryMeasurements,

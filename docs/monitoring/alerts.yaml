@@ -31,6 +31,9 @@ groups:
         expr: quorate_quarantined == 1
         for: 1m
         annotations: { summary: '{{ $labels.instance }} is quarantined, because it may have lost data', see: 'operate/disk-lost.md' }
+      - alert: QuorateDefect
+        expr: increase(quorate_defects_total[10m]) > 0
+        annotations: { summary: 'a statement on {{ $labels.instance }} has met a defect in Quorate', see: 'operate/troubleshooting.md' }
       - alert: QuorateDiskFull
         expr: quorate_disk_full == 1
         annotations: { summary: '{{ $labels.instance }} has a full disk and cannot store writes', see: 'operate/disk-full.md' }

@@ -47,7 +47,7 @@ async function heal(): Promise<void> {
 }
 
 function open(library: Library): Database {
-  const db = library.connect({ servers, database: 'app', timeoutMs: 60_000, rows: 'plain' });
+  const db = library.connect({ servers, database: 'app', timeoutMs: 60_000 });
   onTestFinished(() => db.close());
   return db;
 }
@@ -165,7 +165,7 @@ test("the application's thread survives too, and the log, the metrics and the st
   const query = `SELECT 1 FROM item ${DEFECT.callback}`;
   const failed = { code: 'INTERNAL', retryable: false };
   await expect(db.query(query)).rejects.toMatchObject(failed);
-  expect(() => db.local.all(query)).toThrow(expect.objectContaining(failed));
+  expect(() => db.local?.all(query)).toThrow(expect.objectContaining(failed));
   await expect(db.transaction((tx) => tx.execute(insert(DEFECT.trap)))).rejects.toMatchObject({
     ...failed,
     outcome: 'rolled-back',

@@ -5,6 +5,7 @@ import { backups } from './backups.js';
 import { bootstrap } from './bootstrap.js';
 import { concurrent } from './concurrent.js';
 import { coordination } from './coordination.js';
+import { defects } from './defects.js';
 import { log } from './log.js';
 import { logFormat } from './log-format.js';
 import { memory } from './memory.js';
@@ -57,6 +58,7 @@ export const MUTANTS = [
   ...backups,
   ...signals,
   ...space,
+  ...defects,
   ...regressions,
 ];
 

@@ -90,8 +90,8 @@ export const regressions = [
     patches: [
       [
         'core/machine/fork/fork.ts',
-        'error instanceof DamagedPage ? lost(error.message, error) : error',
-        'error',
+        'if (error instanceof DamagedPage) return lost(error.message, error);',
+        'if (error instanceof DamagedPage) return error;',
       ],
     ],
     directed: ['core/machine/fork/forks.test.ts', 'a transaction that meets a damaged page'],

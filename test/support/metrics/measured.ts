@@ -90,6 +90,7 @@ export function measured(more: Partial<NodeMeasurements> = {}): NodeMeasurements
     events: [],
     logged: { info: 1, warn: 0, error: 0 },
     droppedLogMessages: 1,
+    defects: { sql: 0, reader: 1, consensus: 0, application: 0 },
     ...more,
   };
 }

@@ -27,7 +27,7 @@ const LOOKASIDE_COUNT = 8;
 export const SCRATCH_BYTES = 65536;
 /**
  * Size of the C stack, which lies in the heap, since the build's own has only 512 KiB. It is enough for an expression that
- * is 6,000 levels deep, and takes memory only as far as it is used.
+ * is 5,000 levels deep, and takes memory only as far as it is used.
  */
 const STACK_BYTES = 1024 * 1024;
 /** A function checks the stack before it takes its frame. The largest frame has 12 KB. */
