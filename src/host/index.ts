@@ -18,6 +18,7 @@ export {
   createEngine,
   engineOptions,
   type SqliteSettings,
+  sharedEngine,
   sqliteSettings,
   withEngine,
 } from './sqlite.ts';

@@ -1,15 +1,11 @@
 import { QuorateError } from '../common/base/index.ts';
-import { type Connection, type Engine, withBackquotes } from '../core/engine/index.ts';
+import { type Connection, withBackquotes } from '../core/engine/index.ts';
 import { type ForkStore, PageStore, SlotArena } from '../core/pages/index.ts';
-import { createEngine } from './sqlite.ts';
-
-/** Kept, because a new instance takes much longer than a statement. */
-let engine: Engine | undefined;
+import { sharedEngine } from './sqlite.ts';
 
 /** Opens a database in memory. The caller closes the connection. */
 export function openScratch(pages: PageStore | ForkStore): Connection {
-  engine ??= createEngine();
-  const connection = engine.open(pages);
+  const connection = sharedEngine().open(pages);
   connection.pinPolicy = 'head';
   return connection;
 }

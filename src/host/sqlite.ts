@@ -1,4 +1,9 @@
-import type { Clock } from '../common/base/index.ts';
+import {
+  type Clock,
+  failureOfDefect,
+  isStackOverflow,
+  QuorateError,
+} from '../common/base/index.ts';
 import {
   type DirectoryOptions,
   diskSpaceSync,
@@ -62,11 +67,23 @@ export function createEngine(): Engine {
   return new Engine(options.module, options);
 }
 
+let shared: Engine | undefined;
+
+/** Returns this thread's instance for small jobs, since a new one takes much longer than a statement. */
+export function sharedEngine(): Engine {
+  if (shared === undefined || shared.crash !== undefined) shared = createEngine();
+  return shared;
+}
+
 /** Runs `use` with a new SQLite instance, and then closes its connections. */
 export function withEngine<T>(use: (engine: Engine) => T): T {
   const engine = createEngine();
   try {
     return use(engine);
+  } catch (error) {
+    if (!isStackOverflow(error)) throw error;
+    const reason = failureOfDefect(error);
+    throw new QuorateError(reason.code, reason.message, reason);
   } finally {
     engine.closeAll();
   }

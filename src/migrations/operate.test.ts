@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { deepStatement } from '../../test/support/deep-statements.ts';
 import { Copy, story } from '../../test/support/migrations/copies.ts';
 import { asOperator, defineMigrations, operate, schemaStatus, sqlMigration } from './index.ts';
 
@@ -32,4 +33,21 @@ test('an operator sees the state under every policy, and writes like every undec
     });
     await policy('allow');
     expect(await shell.query('select x from a')).toEqual([{ x: 1 }]);
+  }));
+
+test('a migration that overflows the stack fails, and the status gives that reason (M40)', () =>
+  story(92, async (world) => {
+    const { schema, query } = deepStatement('inlined sums', 150);
+    const deep = sqlMigration('0001_deep', `${schema} INSERT INTO result ${query}`, {
+      kind: 'expand',
+    });
+    const copy = new Copy(world, 'a', defineMigrations({ entries: [deep] }));
+    const reason = expect.stringContaining('0001_deep: the statement is nested too deeply');
+    await expect(copy.schema.ready()).rejects.toMatchObject({
+      code: 'MIGRATION_FAILED',
+      outcome: 'rolled-back',
+      message: reason,
+    });
+    const status = await schemaStatus(world.client('operator').database('app'));
+    expect(JSON.stringify(status)).toEqual(reason);
   }));

@@ -6,7 +6,7 @@ import {
   openEmpty,
   originsOf,
 } from '../../core/engine/index.ts';
-import { createEngine } from '../../host/index.ts';
+import { sharedEngine } from '../../host/index.ts';
 
 export type { ColumnOrigin };
 
@@ -23,9 +23,10 @@ export const DEFINITIONS = `
   SELECT sql FROM object WHERE sql NOT NULL
     AND (type <> 'trigger' OR tbl_name COLLATE NOCASE IN (SELECT name FROM object WHERE type = 'view'))`;
 
-let engine: Engine | undefined;
 /** The empty database that was made last, and its definitions. */
-let latest: { readonly schema: string; readonly connection: Connection } | undefined;
+let latest:
+  | { readonly engine: Engine; readonly schema: string; readonly connection: Connection }
+  | undefined;
 
 /**
  * Returns the result columns of a statement that the server does not describe: a pragma, or any statement for C dqlite
@@ -43,11 +44,11 @@ export function columnOrigins(definitions: readonly string[], sql: string): Colu
 
 function connectionWith(definitions: readonly string[]): Connection {
   const schema = definitions.join(';');
-  if (latest?.schema === schema) return latest.connection;
-  engine ??= createEngine();
+  const engine = sharedEngine();
+  if (latest?.schema === schema && latest.engine === engine) return latest.connection;
   latest?.connection.close();
   const connection = openEmpty(engine);
-  latest = { schema, connection };
+  latest = { engine, schema, connection };
   // SQLite refuses its own tables and those of a virtual table, which it has created already.
   createSchema(connection, virtualTablesFirst(definitions), {
     mode: 'names-and-texts',

@@ -1,3 +1,8 @@
+import { isError } from '../value-kinds.ts';
+import { messageOf } from './caught.ts';
+import { failure, type RequestFailure } from './request-failure.ts';
+import { SQLITE } from './result-codes.ts';
+
 /** A kind of thread that runs SQL. */
 export type DefectThread = 'sql' | 'reader' | 'consensus' | 'application';
 
@@ -9,4 +14,38 @@ export interface Defect {
   readonly stack: string | undefined;
   /** True for a stack overflow, which the statement is to blame for. */
   readonly isTooDeep: boolean;
+}
+
+const TOO_DEEP = failure(
+  'STATEMENT_TOO_DEEP',
+  'the statement is nested too deeply for SQLite, with the views, triggers and generated columns that it uses: shorten ' +
+    'the chain of common table expressions or views, or store an intermediate result in a table',
+  { rawCode: SQLITE.ERROR },
+);
+
+/** It does not quote the exception, which may name the data of other clients. */
+const INTERNAL = failure(
+  'INTERNAL',
+  'internal error: the statement has met a defect in Quorate, and would probably meet it again. Please report it, with ' +
+    'the log of the node that ran it',
+);
+
+/** Why work is lost that had done nothing wrong. */
+export const DISPLACED =
+  'another statement has failed in a way that made the node replace its instance of SQLite; try again';
+
+/** V8 and JavaScriptCore both use these words, and so does the engine for SQLite's own stack. */
+export function isStackOverflow(error: unknown): boolean {
+  return isError(error) && error.name === 'RangeError' && error.message.includes('call stack');
+}
+
+/** Returns the failure of a statement that has ended with an unexpected exception. No client retries it (M40). */
+export function failureOfDefect(error: unknown): RequestFailure {
+  return isStackOverflow(error) ? TOO_DEEP : INTERNAL;
+}
+
+/** Describes an unexpected exception for the node's log. */
+export function defectOf(error: unknown, thread: DefectThread, database?: string): Defect {
+  const stack = isError(error) ? error.stack : undefined;
+  return { thread, database, reason: messageOf(error), stack, isTooDeep: isStackOverflow(error) };
 }

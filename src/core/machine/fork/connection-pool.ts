@@ -3,6 +3,8 @@ import {
   DamagedPage,
   type Defect,
   type DefectThread,
+  defectOf,
+  failureOfDefect,
   must,
   QuorateError,
 } from '../../../common/base/index.ts';
@@ -20,7 +22,6 @@ import {
 import { ForkStore, type Pin } from '../../pages/index.ts';
 import { Fences } from '../../schema/index.ts';
 import type { RequestFailure } from '../messages.ts';
-import { defectOf, failureOfDefect } from '../statement/defects.ts';
 import { attempt } from '../statement/failure.ts';
 import { IdleConnections } from '../statement/idle-connections.ts';
 import { START_READ } from '../statement/run.ts';

@@ -1,6 +1,5 @@
-import { failure, SQLITE } from '../../../common/base/index.ts';
+import { DISPLACED, failure, failureOfDefect, SQLITE } from '../../../common/base/index.ts';
 import type { RequestFailure } from '../messages.ts';
-import { DISPLACED, failureOfDefect } from '../statement/defects.ts';
 import type { RequestLoop } from '../statement/request-loop.ts';
 import type { ReaderJob, ReaderSession } from './reader-session.ts';
 

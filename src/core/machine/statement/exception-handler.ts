@@ -1,7 +1,6 @@
-import { DamagedPage, isError, type Port } from '../../../common/base/index.ts';
+import { DamagedPage, defectOf, isError, type Port } from '../../../common/base/index.ts';
 import type { Engine } from '../../engine/index.ts';
 import type { FromReader, LastAnswer, RequestFailure, Submit } from '../messages.ts';
-import { defectOf } from './defects.ts';
 
 /** The SQL thread or a reader. */
 interface Thread<Job> {

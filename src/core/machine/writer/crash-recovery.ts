@@ -1,8 +1,8 @@
-import { failure, SQLITE } from '../../../common/base/index.ts';
+import { DISPLACED, failure, failureOfDefect, SQLITE } from '../../../common/base/index.ts';
 import type { RequestFailure } from '../messages.ts';
-import { DISPLACED, failureOfDefect } from '../statement/defects.ts';
+import { claimOf, type MigrationExecutor } from './migrations/migration-executor.ts';
 import type { MachineParts } from './parts.ts';
-import type { WriterJob } from './writer-session.ts';
+import type { WriterJob, WriterSession } from './writer-session.ts';
 
 /** Clients that were written for dqlite retry after BUSY_SNAPSHOT. */
 const LOST_WITH_SQLITE = failure('TX_ABORTED', DISPLACED, {
@@ -17,6 +17,7 @@ const LOST_WITH_SQLITE = failure('TX_ABORTED', DISPLACED, {
  */
 export function endWorkOfCrash(
   state: MachineParts,
+  migrations: MigrationExecutor,
   unwound: readonly WriterJob[],
   error: unknown,
 ): void {
@@ -25,19 +26,38 @@ export function endWorkOfCrash(
     // An online migration goes on as it does under a new leader.
     database.online = undefined;
   }
+  const culprit = unwound.at(0)?.done === false ? unwound[0] : undefined;
   for (const session of [...state.allSessions()]) {
     const { current: job, ownConnection, restore } = session;
     const wasRunning = job !== undefined && unwound.includes(job);
-    if (!wasRunning && ownConnection === undefined && restore === undefined) continue;
-    const isCulprit = wasRunning && job === unwound[0];
-    const reason = isCulprit ? failureOfCulprit(job, error, 'MIGRATION_FAILED') : LOST_WITH_SQLITE;
-    job?.dropStream();
-    state.transactions.lose(session, reason);
-    if (job !== undefined) state.fail(job, reason);
-    // After a ROLLBACK, the session would go on without its settings.
-    if (ownConnection?.hasSessionState)
-      state.port.post({ kind: 'session-lost', session: session.id });
+    const isLost = wasRunning || ownConnection !== undefined || restore !== undefined;
+    if (isLost && session !== culprit?.session) endWork(state, session, LOST_WITH_SQLITE);
   }
+  if (culprit === undefined) return;
+  const reason = failureOfCulprit(culprit, error, 'MIGRATION_FAILED');
+  const claim = claimOf(culprit);
+  if (claim === undefined) endWork(state, culprit.session, reason);
+  else {
+    const named = { ...reason, message: `${claim.name}: ${reason.message}` };
+    endWork(state, culprit.session, named, () => migrations.recordCrash(culprit, claim, named));
+  }
+}
+
+/** Rolls back a session's transaction, and fails its request. `meanwhile` runs between the two. */
+function endWork(
+  state: MachineParts,
+  session: WriterSession,
+  reason: RequestFailure,
+  meanwhile?: () => void,
+): void {
+  const { current: job, ownConnection } = session;
+  job?.dropStream();
+  state.transactions.lose(session, reason);
+  meanwhile?.();
+  if (job !== undefined) state.fail(job, reason);
+  // After a ROLLBACK, the session would go on without its settings.
+  if (ownConnection?.hasSessionState)
+    state.port.post({ kind: 'session-lost', session: session.id });
 }
 
 /**

@@ -24,6 +24,7 @@ import {
   SchemaStore,
   undo,
 } from '../../../schema/index.ts';
+import type { RequestFailure } from '../../messages.ts';
 import { explain } from '../explanation.ts';
 import type { MachineDatabase } from '../machine-database.ts';
 import type { MachineParts } from '../parts.ts';
@@ -47,6 +48,9 @@ import { Sweeper } from './sweeper.ts';
 /** Requests about running instances and their statements. The leader's memory has the answer. */
 const IN_MEMORY = ['presence', 'statements', 'sent', 'heartbeat', 'disconnected'] as const;
 type InMemory = SchemaRequest<(typeof IN_MEMORY)[number]>;
+const ATTEMPTS = ['migrate', 'change', 'batch', 'begin'] as const;
+type Attempt = SchemaRequest<(typeof ATTEMPTS)[number]>;
+type Claim = MigrationClaim & { readonly op?: Attempt['op'] };
 type Ending = SchemaRequest<'end' | 'abandon'>;
 type Single = Exclude<SchemaRequest, InMemory | Ending>;
 /** Requests that change the stored migration state of one namespace (a set of migrations) in a short transaction. */
@@ -100,7 +104,7 @@ export class MigrationExecutor {
     const connection = database.openPrivate();
     const work = { state, participants: this.#participants, job, database, connection };
     const { op } = request;
-    const isAttempt = op === 'migrate' || op === 'change' || op === 'batch' || op === 'begin';
+    const isAttempt = isAttemptAtMigration(request);
     try {
       holdIfCancelled(work);
       if (isAttempt) {
@@ -125,6 +129,17 @@ export class MigrationExecutor {
         connection.close();
       }
     }
+  }
+
+  /** Records why a migration has failed whose request has ended the previous instance of SQLite (M40). */
+  recordCrash(job: WriterJob, claim: Claim, reason: RequestFailure): void {
+    const state = this.#state;
+    const database = state.database(job.submit.database);
+    const connection = database.openPrivate();
+    const work = { state, participants: this.#participants, job, database, connection };
+    logFailure(work, claim.name, reason.message);
+    noteFailure(work, claim, undefined, reason, claim.op === 'batch');
+    connection.close();
   }
 
   /** Ends the session's migration that is written in code: checks, records and commits it. */
@@ -195,6 +210,17 @@ export class MigrationExecutor {
     job.answerJson(answer, job.session.counters.lastInsertRowid);
     return this.#state.finish(job);
   }
+}
+
+function isAttemptAtMigration(request: SchemaRequest): request is Attempt {
+  return ATTEMPTS.some((op) => op === request.op);
+}
+
+/** Returns the migration that a request is applying, if any. */
+export function claimOf({ session, submit: { work } }: WriterJob): Claim | undefined {
+  if (session.migration !== undefined) return session.migration.context.request;
+  const request = work.action === 'schema' ? parseSchemaRequest(work.json) : undefined;
+  return request !== undefined && isAttemptAtMigration(request) ? request : undefined;
 }
 
 /** Has the node log a migration that has failed. */
