@@ -173,6 +173,9 @@ export const pages = [
     ],
     // It takes encryption, a cold page and a value larger than a page at once, which each of these suites must combine.
     directed: ['proof/sim/seeds.long.test.ts', 'large values come back from encrypted disks'],
-    also: [['test/process/mirror/mirror.test.ts', 'a cluster answers as its mirror does']],
+    also: [
+      ['migrations/change-columns-oracle.long.test.ts', 'is exact for both releases'],
+      ['test/process/mirror/mirror.test.ts', 'a cluster answers as its mirror does'],
+    ],
   },
 ];
