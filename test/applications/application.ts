@@ -55,11 +55,11 @@ export interface Application {
   setUp(url: string): Promise<Api>;
 }
 
-/** Installs the version that the manual lists, with this checkout's build and the manual's recipe. Returns its directory. */
-export async function install(
-  application: Application,
-  servers: readonly string[],
-): Promise<string> {
+/**
+ * Installs the version that the manual lists, with this checkout's build and the manual's recipe, which connects with the
+ * options `access`. Returns its directory.
+ */
+export async function install(application: Application, access: object): Promise<string> {
   const { name, package: packageName, otherPackages = [], recipeFile, files } = application;
   const row = new RegExp(`^\\| \\[${name}\\]\\((.*?)\\) \\|.*\\| (\\S+) \\|$`, 'm').exec(
     page('orms.md'),
@@ -85,7 +85,7 @@ export async function install(
   copyPackage(quorate);
   const all = { ...files };
   if (recipeFile !== undefined && recipe !== undefined)
-    all[recipeFile] = recipe.replace("['127.0.0.1:9001']", JSON.stringify(servers));
+    all[recipeFile] = recipe.replace("servers: ['127.0.0.1:9001']", `...${JSON.stringify(access)}`);
   for (const [path, text] of Object.entries(all)) {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     writeFileSync(join(directory, path), text);

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
-import { FailingCluster } from '../process/failing-cluster.ts';
 import { freePort } from '../support/processes/processes.ts';
 import { Program } from '../support/processes/program.ts';
 import { actual } from './actual.ts';
 import { type Api, type Application, install, NODE } from './application.ts';
+import { startCluster } from './application-cluster.ts';
 import { directus } from './directus.ts';
 import { n8n } from './n8n.ts';
 import { nextjs } from './nextjs.ts';
@@ -73,7 +73,10 @@ test.each(APPLICATIONS)('$name survives failovers without a restart', async (app
     'the major version of Node',
   ).toBeGreaterThanOrEqual(24);
   const root = mkdtempSync(join(tmpdir(), 'quorate-application-'));
-  const cluster = await FailingCluster.start(root);
+  const { cluster, access, environment } = await startCluster(
+    root,
+    APPLICATIONS.indexOf(application),
+  );
   const instances: Instance[] = [];
   onTestFailed(() => {
     for (const { log } of instances) console.error(log.slice(-6_000));
@@ -83,14 +86,19 @@ test.each(APPLICATIONS)('$name survives failovers without a restart', async (app
     await cluster.stop();
     rmSync(root, { recursive: true });
   });
-  const cwd = await install(application, cluster.servers);
+  const cwd = await install(application, access);
   const shared = { servers: cluster.servers, directory: root };
   const run = (args: readonly string[], port: number): Program => {
     const home = join(root, `home-${port}`);
     mkdirSync(home);
     return new Program([...NODE, ...args], {
       cwd,
-      env: { NODE_ENV: 'production', HOME: home, ...application.environment(port, shared) },
+      env: {
+        NODE_ENV: 'production',
+        HOME: home,
+        ...environment,
+        ...application.environment(port, shared),
+      },
     });
   };
   if (application.bootstrap !== undefined) {

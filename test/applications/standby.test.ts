@@ -2,30 +2,41 @@ import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { FailingCluster } from '../process/failing-cluster.ts';
 import { freePort } from '../support/processes/processes.ts';
 import { Program } from '../support/processes/program.ts';
 import { actual } from './actual.ts';
 import { install, NODE } from './application.ts';
+import { startCluster } from './application-cluster.ts';
 import { mastra } from './mastra.ts';
 import { payload } from './payload.ts';
 
-test.each([actual, mastra, payload])(
+const APPLICATIONS = [actual, mastra, payload];
+
+test.each(APPLICATIONS)(
   'a standby pair of $name keeps every write while its active instance is killed or frozen',
   async (application) => {
     const directory = mkdtempSync(join(tmpdir(), 'quorate-standby-'));
-    const cluster = await FailingCluster.start(directory);
+    const { cluster, access, environment } = await startCluster(
+      directory,
+      APPLICATIONS.indexOf(application),
+    );
     onTestFinished(async () => {
       await Program.killAll();
       await cluster.stop();
       rmSync(directory, { recursive: true });
     });
     const { servers } = cluster;
-    const cwd = await install(application, servers);
+    const cwd = await install(application, access);
     const start = async () => {
       const port = await freePort();
       const own = application.environment(port, { servers, directory });
-      const env = { NODE_ENV: 'production', HOME: directory, ...own, QUORATE_STANDBY: '1' };
+      const env = {
+        NODE_ENV: 'production',
+        HOME: directory,
+        ...environment,
+        ...own,
+        QUORATE_STANDBY: '1',
+      };
       mkdirSync(env.HOME, { recursive: true });
       const url = `http://127.0.0.1:${port}`;
       const serves = () =>

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { connect } from '../../dist/index.js';
+import { clientOptions, nodeFlags, type Settings } from '../support/launch/settings.js';
 import { handOver } from '../support/processes/members.ts';
 import { eventually, freePort, NodeProcess } from '../support/processes/processes.ts';
 
@@ -9,20 +10,23 @@ export class FailingCluster {
   readonly #nodes: readonly NodeProcess[];
   readonly #admin: ReturnType<typeof connect>;
 
-  private constructor(nodes: readonly NodeProcess[]) {
+  private constructor(nodes: readonly NodeProcess[], settings: Settings | undefined) {
     this.#nodes = nodes;
     this.servers = nodes.map(({ address }) => address);
-    this.#admin = connect({ servers: this.servers, database: 'admin' });
+    const credentials = settings && clientOptions(settings);
+    this.#admin = connect({ servers: this.servers, database: 'admin', ...credentials });
   }
 
-  /** The data goes below `root`. */
-  static async start(root: string): Promise<FailingCluster> {
+  /** The data goes below `root`. Without `settings`, the nodes have the defaults. */
+  static async start(root: string, settings?: Settings): Promise<FailingCluster> {
+    const flags = settings === undefined ? [] : nodeFlags(settings);
     const nodes: NodeProcess[] = [];
     for (let i = 0; i < 3; i++) {
       const joins = i === 0 ? [] : ['--join', nodes[0].address];
-      nodes.push(NodeProcess.inPlace(await freePort(), join(root, `node-${i}`), joins));
+      const directory = join(root, `node-${i}`);
+      nodes.push(NodeProcess.inPlace(await freePort(), directory, [...flags, ...joins]));
     }
-    const cluster = new FailingCluster(nodes);
+    const cluster = new FailingCluster(nodes, settings);
     try {
       for (const node of nodes) await node.start();
       await cluster.#healed();
