@@ -3,7 +3,7 @@ import { loadSqlite } from '../../proof/sim/platform.ts';
 import { FakeCluster } from '../../test/fakes/fake-cluster.ts';
 import { Release, SchemaCluster, type Step } from '../../test/support/machine/schema-cluster.ts';
 import { DatabaseReader } from '../client/in-process/local-reader.ts';
-import { must, SeededRandom } from '../common/base/index.ts';
+import { must, QuorateError, SeededRandom } from '../common/base/index.ts';
 import { Forks, ShortReader } from '../core/machine/index.ts';
 import { NodePages } from './in-process/pages.ts';
 import { SharedFreshness } from './in-process/shared-freshness.ts';
@@ -84,17 +84,23 @@ it('a local read on a full stack is right or a RangeError, and does not damage o
   const database = published();
   const reader = localReader(database);
   const { liveVersions } = database.store.statistics();
+  /** If the caller has left room for ordinary statements, the error blames this one. */
+  const readDeep = () => reader.get(DEEP) && reader.all(QUERY);
   const reads: [read: () => unknown, step: number][] = [
     [() => reader.all(QUERY), 1],
     [() => reader.snapshot((snapshot) => snapshot.all(QUERY)), 1],
-    [() => reader.get(DEEP) && reader.all(QUERY), 97],
+    [readDeep, 97],
   ];
   for (const [read, step] of reads) {
     for (let i = 0; i < 3; i++) {
       const seen = new Set<string>();
       const thrown = atEveryDepth(() => seen.add(JSON.stringify(read())), step);
       expect(thrown.length).toBeGreaterThan(0);
-      expect(thrown.filter((error) => !(error instanceof RangeError))).toEqual([]);
+      const isBlamed = (error: unknown) =>
+        read === readDeep && error instanceof QuorateError && error.code === 'STATEMENT_TOO_DEEP';
+      expect(thrown.filter((error) => !(error instanceof RangeError || isBlamed(error)))).toEqual(
+        [],
+      );
       expect([...seen]).toEqual([ROWS]);
       expect(JSON.stringify(reader.all(QUERY))).toBe(ROWS);
       database.pause();
