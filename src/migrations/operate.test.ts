@@ -1,7 +1,14 @@
 import { expect, test } from 'vitest';
 import { deepStatement } from '../../test/support/deep-statements.ts';
-import { Copy, story } from '../../test/support/migrations/copies.ts';
-import { asOperator, defineMigrations, operate, schemaStatus, sqlMigration } from './index.ts';
+import { Copy, story, undeclared } from '../../test/support/migrations/copies.ts';
+import {
+  asOperator,
+  codeMigration,
+  defineMigrations,
+  operate,
+  schemaStatus,
+  sqlMigration,
+} from './index.ts';
 
 const ONE = sqlMigration('0001_a', 'create table a (x)', { kind: 'expand' });
 
@@ -50,4 +57,24 @@ test('a migration that overflows the stack fails, and the status gives that reas
     });
     const status = await schemaStatus(world.client('operator').database('app'));
     expect(JSON.stringify(status)).toEqual(reason);
+  }));
+
+test("a migration loses no attempt when another database's statement overflows the stack (M40)", () =>
+  story(93, async (world) => {
+    const { schema, query } = deepStatement('inlined sums', 150);
+    const other = undeclared(world, 'other');
+    await other.executeMultiple(schema);
+    let runs = 0;
+    const innocent = codeMigration('0001_a', {
+      revision: 1,
+      kind: 'expand',
+      run: async (tx) => {
+        await tx.execute('CREATE TABLE a (x)');
+        if (++runs > 5) return;
+        const overflow = other.execute(`INSERT INTO result ${query}`);
+        await expect(overflow).rejects.toMatchObject({ code: 'STATEMENT_TOO_DEEP' });
+      },
+    });
+    await new Copy(world, 'a', defineMigrations({ entries: [innocent] })).schema.ready();
+    expect(runs).toBe(6);
   }));

@@ -150,6 +150,34 @@ describe.each(['this release', '0.7.0'])('with the client of %s', (name) => {
   });
 });
 
+test.each([
+  ['sql', current.sqlMigration('0002', `INSERT INTO item VALUES (${DEFECT.script})`)],
+  [
+    'function',
+    current.codeMigration('0002', {
+      revision: 1,
+      run: async (tx) => {
+        await tx.execute(insert(DEFECT.executor)).catch(() => {
+          throw new Error("an ORM's own words");
+        });
+      },
+    }),
+  ],
+])('a migration (%s) that stops its node is not sent to the next one', async (database, entry) => {
+  const entries = [current.sqlMigration('0001', 'CREATE TABLE item (content)'), entry];
+  const schema = { migrations: current.defineMigrations({ entries }) };
+  const start = (): Promise<unknown> => {
+    const db = current.connect({ servers, database, schema, log: () => undefined });
+    onTestFinished(() => db.close());
+    return Promise.resolve(db.schema?.ready()).catch((error) => error);
+  };
+  const message = expect.stringMatching(/has stopped the leader.*quorate migrate repair 0002/);
+  const stuck = expect.objectContaining({ code: 'MIGRATION_STUCK', message });
+  expect(await Promise.all([start(), start(), start()])).toEqual([stuck, stuck, stuck]);
+  expect(await start()).toEqual(stuck);
+  await expectIntact(open(current), 1);
+});
+
 test("the application's thread survives too, and the log, the metrics and the status say so", async () => {
   const { startNode } = await load(defective);
   const records: current.LogRecord[] = [];

@@ -1,9 +1,11 @@
 import { type CallOptions, type Database, statementErrorOf } from '../../client/index.ts';
 import {
+  hasStoppedNode,
   ignoreFailure,
   messageOf,
   QuorateError,
   type Random,
+  shellCommand,
   withResolvers,
 } from '../../common/base/index.ts';
 import {
@@ -62,6 +64,8 @@ interface ApplyResult extends MigrationProgress {
 const QUEUE_MS = 20_000;
 /** Timeout for telling the leader why a migration function failed. Short, as this instance has the error anyway. */
 const REPORT_FAILURE_MS = 2_000;
+/** Timeout for a report that has to wait for an election. */
+const NEW_LEADER_MS = 30_000;
 /** Pause between two requests while another instance copies the tables of an online migration. */
 const WATCH_MS = 250;
 const HEX = 16;
@@ -103,7 +107,8 @@ export async function applyMigration(
     step.step === 'code'
       ? runCode(applier, step, { ...due, claim })
       : send(applier, step, { ...due, claim });
-  const result = await running.catch((error: unknown) => {
+  const result = await running.catch(async (error: unknown) => {
+    if (hasStoppedNode(error)) throw await giveUp(applier, claim, error);
     // A backfill keeps its earlier batches.
     throw step.step === 'batch' ? error : asRolledBack(error);
   });
@@ -113,6 +118,22 @@ export async function applyMigration(
   if (result.outcome === 'already') onEvent({ kind: 'superseded', namespace, name });
   else onEvent({ kind: 'committed', namespace, name, ...result });
   return result.outcome === 'already' ? 'other' : 'self';
+}
+
+/** Tells the next leader that a migration has stopped a node, so that no instance sends it again (M40). Returns its error. */
+async function giveUp(
+  { client, signal }: Applier,
+  claim: DueMigration['claim'],
+  error: QuorateError,
+): Promise<QuorateError> {
+  const { name } = claim;
+  const repair = shellCommand`quorate migrate repair ${name}`;
+  const reason =
+    'the migration has met a defect in Quorate, which has stopped the leader. Please report it with the log of that ' +
+    'node. Then correct the migration, or start it again';
+  const request = { op: 'failed', ...claim, reason, isFinal: true } as const;
+  await client.ask(request, { timeoutMs: NEW_LEADER_MS, signal }).catch(ignoreFailure);
+  return new QuorateError(error.code, `${name}: ${reason}: ${repair}`, { ...error, cause: error });
 }
 
 /** A failed migration is rolled back. The leader reports 'unknown' only because the request has recorded the attempt. */
@@ -254,6 +275,12 @@ async function runCodeOnce(
     await withinLimit(applier, step, applier.watchRejections?.(runToEnd) ?? runToEnd());
     return await end('end');
   } catch (error) {
+    // The transaction keeps the error that has ended it, which the function may have replaced.
+    const ending = open.closed
+      ? await end('abandon').catch((thrown: unknown) => thrown)
+      : undefined;
+    const stop = [error, ending].find(hasStoppedNode);
+    if (stop !== undefined) throw stop;
     const failure = codeFailure(name, error);
     // An ORM may have replaced the error of a statement, so only the leader can tell whether another run would help.
     const isAsked = failure.code === 'MIGRATION_FAILED' && !open.closed;

@@ -14,6 +14,8 @@ export const DEFECT = {
   commit: '/* commit defect */',
   /** An exception in the SQL thread's own code. */
   executor: '/* executor defect */',
+  /** The same in the SQL of a migration, which loses its comments. Its dry run does not meet it. */
+  script: "'script defect'",
 } as const;
 
 const FAULTS = `faults: {
@@ -31,6 +33,11 @@ const ADDITIONS = [
   [
     /ession\.noteStatement\(classification\);/g,
     `if (statement.sql.includes('${DEFECT.executor}')) throw new TypeError('a planted defect');`,
+  ],
+  [
+    /function executeAt\(position\) \{/g,
+    `if (new Error().stack.includes('sql-thread.js') && JSON.stringify(statements[position]).includes("${DEFECT.script}"))
+      throw new TypeError('a planted defect');`,
   ],
 ] as const;
 

@@ -1,5 +1,6 @@
 import { isError } from '../value-kinds.ts';
 import { messageOf } from './caught.ts';
+import { QuorateError } from './error.ts';
 import { failure, type RequestFailure } from './request-failure.ts';
 import { SQLITE } from './result-codes.ts';
 
@@ -33,6 +34,15 @@ const INTERNAL = failure(
 /** Why work is lost that had done nothing wrong. */
 export const DISPLACED =
   'another statement has failed in a way that made the node replace its instance of SQLite; try again';
+
+/** Ends the error of a request at which the SQL thread has died. */
+export const NODE_HAS_STOPPED = 'That node has stopped';
+
+/** Whether the request that has failed with `error` would probably stop the next leader too. */
+export function hasStoppedNode(error: unknown): error is QuorateError {
+  if (!(error instanceof QuorateError) || !error.message.includes(NODE_HAS_STOPPED)) return false;
+  return error.code === 'INTERNAL' || error.code === 'MIGRATION_STUCK';
+}
 
 /** V8 and JavaScriptCore both use these words, and so does the engine for SQLite's own stack. */
 export function isStackOverflow(error: unknown): boolean {

@@ -1,4 +1,11 @@
-import { DISPLACED, failure, failureOfDefect, SQLITE } from '../../../common/base/index.ts';
+import {
+  DISPLACED,
+  failure,
+  failureOfDefect,
+  must,
+  NODE_HAS_STOPPED,
+  SQLITE,
+} from '../../../common/base/index.ts';
 import type { RequestFailure } from '../messages.ts';
 import { claimOf, type MigrationExecutor } from './migrations/migration-executor.ts';
 import type { MachineParts } from './parts.ts';
@@ -31,7 +38,11 @@ export function endWorkOfCrash(
     const { current: job, ownConnection, restore } = session;
     const wasRunning = job !== undefined && unwound.includes(job);
     const isLost = wasRunning || ownConnection !== undefined || restore !== undefined;
-    if (isLost && session !== culprit?.session) endWork(state, session, LOST_WITH_SQLITE);
+    if (!isLost || session === culprit?.session) continue;
+    const claim = job === undefined ? session.migration?.context.request : claimOf(job);
+    const database = job === undefined ? session.database : state.database(job.submit.database);
+    if (claim !== undefined) must(database).displacedMigration = claim;
+    endWork(state, session, LOST_WITH_SQLITE);
   }
   if (culprit === undefined) return;
   const reason = failureOfCulprit(culprit, error, 'MIGRATION_FAILED');
@@ -69,7 +80,7 @@ export function lastFailureOf(job: WriterJob, error: unknown): RequestFailure {
   const hasCommitted = observed?.kind === 'speculative' && observed.wrote;
   // Clients take MIGRATION_FAILED for a proof that the migration was rolled back.
   const reason = failureOfCulprit(job, error, 'MIGRATION_STUCK');
-  const message = `${reason.message}. That node has stopped`;
+  const message = `${reason.message}. ${NODE_HAS_STOPPED}`;
   return { ...reason, message, outcome: hasCommitted ? 'unknown' : 'rolled-back' };
 }
 

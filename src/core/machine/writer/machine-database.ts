@@ -70,6 +70,8 @@ export class MachineDatabase {
   deleting = false;
   /** A migration that an operator has cancelled. The next schema request records that, before it can start another. */
   cancelledMigration: MigrationClaim | undefined;
+  /** A migration that another statement's crash has rolled back (M40). The next schema request records that too. */
+  displacedMigration: MigrationClaim | undefined;
   /** Set once this leader has met an online migration of the database, or what one has left. */
   online: OnlineMigrations | undefined;
   /** Position of this database's last entry among the entries of all databases; 0 = none yet. */
@@ -206,6 +208,7 @@ export class MachineDatabase {
     this.queuedSeals = 0;
     this.sequence = 0;
     this.cancelledMigration = undefined;
+    this.displacedMigration = undefined;
     this.online = undefined;
     this.deleting = false;
     this.unsealedTransactions = 0;

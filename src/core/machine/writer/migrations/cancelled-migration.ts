@@ -1,4 +1,5 @@
 import { control, SchemaStore } from '../../../schema/index.ts';
+import { note } from './migration-failures.ts';
 import { type SchemaWork, write } from './schema-work.ts';
 
 /** Puts migrations on hold if an operator has cancelled one. Any instance would otherwise start it again at once. */
@@ -19,4 +20,14 @@ export function holdIfCancelled(work: SchemaWork): void {
   });
   state.sealer.sealAll();
   database.cancelledMigration = undefined;
+}
+
+/** Takes back the attempt of a migration that was rolled back through no fault of its own. */
+export function excuseIfDisplaced(work: SchemaWork): void {
+  const claim = work.database.displacedMigration;
+  if (claim === undefined) return;
+  work.database.displacedMigration = undefined;
+  note(work, claim, (store, entry) => {
+    if (store.named(entry.name) === undefined) store.job(entry).cancelled();
+  });
 }

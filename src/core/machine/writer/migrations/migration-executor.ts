@@ -29,16 +29,9 @@ import { explain } from '../explanation.ts';
 import type { MachineDatabase } from '../machine-database.ts';
 import type { MachineParts } from '../parts.ts';
 import type { WriterJob } from '../writer-session.ts';
-import { holdIfCancelled } from './cancelled-migration.ts';
-import {
-  begin,
-  beginColumnChange,
-  forEachTemplate,
-  note,
-  noteFailure,
-  reasonOf,
-  recordFailure,
-} from './migration-attempts.ts';
+import { excuseIfDisplaced, holdIfCancelled } from './cancelled-migration.ts';
+import { begin, beginColumnChange, forEachTemplate } from './migration-attempts.ts';
+import { note, noteFailure, reasonOf, recordFailure } from './migration-failures.ts';
 import { batch, migrateOrCopy } from './online-attempts.ts';
 import { SchemaParticipants } from './schema-participants.ts';
 import { requireSchemaRights, rightsOf } from './schema-rights.ts';
@@ -107,6 +100,7 @@ export class MigrationExecutor {
     const isAttempt = isAttemptAtMigration(request);
     try {
       holdIfCancelled(work);
+      excuseIfDisplaced(work);
       if (isAttempt) {
         job.session.onCancel = () => {
           database.cancelledMigration = request;
@@ -358,6 +352,7 @@ function changeRecord(work: SchemaWork, store: SchemaStore, request: RecordChang
       return { done: true };
     case 'failed': {
       const entry = store.registered(request.manifest).entry(request.name);
+      if (entry !== undefined && request.isFinal) store.job(entry).givenUp(request.reason);
       if (entry !== undefined) recordFailure(store, entry, request, nowMs);
       logFailure(work, request.name, request.reason);
       return { noted: entry !== undefined };

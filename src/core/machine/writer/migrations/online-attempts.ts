@@ -19,14 +19,8 @@ import {
   whyNotOnline,
 } from '../../../schema/index.ts';
 import { demandOf } from './dry-run-first.ts';
-import {
-  already,
-  contextOf,
-  migrate,
-  note,
-  reasonOf,
-  refuseAheadOfTemplate,
-} from './migration-attempts.ts';
+import { already, contextOf, migrate, refuseAheadOfTemplate } from './migration-attempts.ts';
+import { note, reasonOf } from './migration-failures.ts';
 import { type SchemaWork, writeWithin } from './schema-work.ts';
 
 type Request = SchemaRequest<'migrate'>;

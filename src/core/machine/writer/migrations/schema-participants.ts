@@ -54,6 +54,11 @@ export class SchemaParticipants {
     };
   }
 
+  /** For how long this leader has been listening to instances. */
+  get listenedMs(): number {
+    return this.#state.clock.now() - this.#since;
+  }
+
   recordHeartbeat(id: string, database: string): void {
     this.recordContact(id, database);
     this.#connected.add(id);
