@@ -1,7 +1,7 @@
 import type { Deadlines } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
-import { SILENT_MS } from './extension-link.ts';
 import type { Link } from './link.ts';
+import { SILENT_MS } from './liveness/liveness.ts';
 
 /** Time that C dqlite has for its answer. Its earlier silence is not known, and it answers nothing during a statement. */
 const PLAIN_SILENT_MS = 2_000;
