@@ -35,13 +35,16 @@ const INTERNAL = failure(
 export const DISPLACED =
   'another statement has failed in a way that made the node replace its instance of SQLite; try again';
 
-/** Ends the error of a request at which the SQL thread has died. */
-export const NODE_HAS_STOPPED = 'That node has stopped';
+/** Marks the error of a migration at which the SQL thread has died. Clients take MIGRATION_FAILED for a proof of a rollback. */
+export const MIGRATION_STOPPED_NODE = {
+  code: 'MIGRATION_STUCK',
+  rawCode: SQLITE.INTERNAL,
+} as const;
 
-/** Whether the request that has failed with `error` would probably stop the next leader too. */
+/** Whether the migration that has failed with `error` would probably stop the next leader too. */
 export function hasStoppedNode(error: unknown): error is QuorateError {
-  if (!(error instanceof QuorateError) || !error.message.includes(NODE_HAS_STOPPED)) return false;
-  return error.code === 'INTERNAL' || error.code === 'MIGRATION_STUCK';
+  const { code, rawCode } = MIGRATION_STOPPED_NODE;
+  return error instanceof QuorateError && error.code === code && error.rawCode === rawCode;
 }
 
 /** V8 and JavaScriptCore both use these words, and so does the engine for SQLite's own stack. */

@@ -2,8 +2,8 @@ import {
   DISPLACED,
   failure,
   failureOfDefect,
+  MIGRATION_STOPPED_NODE,
   must,
-  NODE_HAS_STOPPED,
   SQLITE,
 } from '../../../common/base/index.ts';
 import type { RequestFailure } from '../messages.ts';
@@ -45,7 +45,7 @@ export function endWorkOfCrash(
     endWork(state, session, LOST_WITH_SQLITE);
   }
   if (culprit === undefined) return;
-  const reason = failureOfCulprit(culprit, error, 'MIGRATION_FAILED');
+  const reason = failureOfCulprit(culprit, error, { code: 'MIGRATION_FAILED' });
   const claim = claimOf(culprit);
   if (claim === undefined) endWork(state, culprit.session, reason);
   else {
@@ -78,15 +78,18 @@ function endWork(
 export function lastFailureOf(job: WriterJob, error: unknown): RequestFailure {
   const { observed } = job;
   const hasCommitted = observed?.kind === 'speculative' && observed.wrote;
-  // Clients take MIGRATION_FAILED for a proof that the migration was rolled back.
-  const reason = failureOfCulprit(job, error, 'MIGRATION_STUCK');
-  const message = `${reason.message}. ${NODE_HAS_STOPPED}`;
+  const reason = failureOfCulprit(job, error, MIGRATION_STOPPED_NODE);
+  const message = `${reason.message}. That node has stopped`;
   return { ...reason, message, outcome: hasCommitted ? 'unknown' : 'rolled-back' };
 }
 
 /** A migration needs a code of its own, since clients try it again at once after any other. */
-function failureOfCulprit(job: WriterJob, error: unknown, ofMigration: string): RequestFailure {
+function failureOfCulprit(
+  job: WriterJob,
+  error: unknown,
+  ofMigration: Partial<RequestFailure>,
+): RequestFailure {
   const reason = job.withStatementIndex(failureOfDefect(error));
   const migrates = job.submit.work.action === 'schema' || job.session.migration !== undefined;
-  return migrates ? { ...reason, code: ofMigration } : reason;
+  return migrates ? { ...reason, ...ofMigration } : reason;
 }
