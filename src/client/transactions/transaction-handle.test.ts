@@ -165,6 +165,28 @@ test('if the connection is lost during COMMIT, the outcome is unknown and the fu
   expect(runs).toBe(1);
 });
 
+test.each(['lost', 'unknown'])(
+  'a read-only transaction whose COMMIT is %s is repeated',
+  async (end) => {
+    const cluster = new FakeCluster();
+    let runs = 0;
+    obey(cluster.a, (request, peer) => {
+      if (request.statements[0].sql !== 'commit' || runs > 1) return false;
+      if (end === 'lost') peer.drop();
+      else
+        peer.fail(request.request, {
+          code: 'LEADERSHIP_LOST',
+          outcome: 'unknown',
+          retryable: true,
+        });
+      return true;
+    });
+    const db = cluster.client.database('d');
+    const run = db.transaction(async () => ++runs, { mode: 'read', retries: 1 });
+    expect(await cluster.clock.until(run)).toBe(2);
+  },
+);
+
 test.each(['rolled-back', 'unknown', 'committed'] as const)(
   'COMMIT that fails with outcome %s',
   async (outcome) => {
