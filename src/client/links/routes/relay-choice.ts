@@ -11,7 +11,7 @@ interface Met {
 }
 
 /** Whether the node has another address than the one that was dialled, as behind a forwarded port or a load balancer. */
-export function isForwarded(link: Link): boolean {
+export function isForwarded(link: Link): link is ExtensionLink {
   return link instanceof ExtensionLink && !sameAddress(link.nodeAddress, link.address);
 }
 

@@ -85,6 +85,14 @@ describe('a client that cannot reach the leader', () => {
     expect(await cluster.msOf(db.execute(INSERT, [1]))).toBeLessThan(500);
   });
 
+  test('asks a load balancer again if it has first led to a node that has not joined', async () => {
+    const cluster = await RelayingCluster.started();
+    cluster.prepare(4n);
+    await cluster.start(4n, 'wait');
+    const { db } = cluster.behindGateway('app', [4n, 4n, 2n]);
+    expect(await cluster.msOf(db.execute(INSERT, [1]))).toBeLessThan(2_000);
+  });
+
   test('says what it cannot reach if only the leader knows no relays', async () => {
     const cluster = await RelayingCluster.started({ older: [1n] });
     const { db } = cluster.behindGateway('app', [2n]);
