@@ -111,3 +111,15 @@ test('a transaction with an uncertain state on a dead connection ends at once', 
   expect(await failure(cluster, transaction.commit())).toMatchObject({ outcome: 'rolled-back' });
   expect(cluster.clock.now() - start).toBeLessThan(1_000);
 });
+
+test('a pause of this process does not count against the answer to a cancelled request', async () => {
+  const { cluster, db, answerAll } = busyCluster();
+  await failure(cluster, db.execute(INSERT));
+  cluster.clock.pause(60_000);
+  // After a pause, timers run before the answer is read.
+  await cluster.clock.advance(1);
+  answerAll();
+  obey(cluster.a);
+  await cluster.clock.until(db.execute(INSERT));
+  expect(cluster.a.connections).toBe(1);
+});
