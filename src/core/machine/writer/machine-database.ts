@@ -72,6 +72,8 @@ export class MachineDatabase {
   cancelledMigration: MigrationClaim | undefined;
   /** A migration that another statement's crash has rolled back (M40). The next schema request records that too. */
   displacedMigration: MigrationClaim | undefined;
+  /** True once this leader has begun an attempt at a migration of the database. */
+  hasTriedMigration = false;
   /** Set once this leader has met an online migration of the database, or what one has left. */
   online: OnlineMigrations | undefined;
   /** Position of this database's last entry among the entries of all databases; 0 = none yet. */
@@ -209,6 +211,7 @@ export class MachineDatabase {
     this.sequence = 0;
     this.cancelledMigration = undefined;
     this.displacedMigration = undefined;
+    this.hasTriedMigration = false;
     this.online = undefined;
     this.deleting = false;
     this.unsealedTransactions = 0;

@@ -172,7 +172,8 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
       throw new QuorateError('MIGRATION_BLOCKED', why);
     }
     const { error: last } = context.store.job(context.entry).attempts;
-    if (last.startsWith(UNFINISHED) && work.participants.listenedMs < LAST_WORD_MS) {
+    const isInherited = !work.database.hasTriedMigration && last.startsWith(UNFINISHED);
+    if (isInherited && work.participants.listenedMs < LAST_WORD_MS) {
       const why = `${request.name} is waiting a second to learn how its attempt on the previous leader has ended`;
       throw new QuorateError('MIGRATION_BLOCKED', why);
     }
@@ -182,6 +183,7 @@ function noteAttempt(work: SchemaWork, request: Request, checksum: string): obje
     // Store this error in advance. It stays as the attempt's result if the instance or the leader dies midway.
     const error = `${UNFINISHED}, because either the leader or the instance that requested it, ${who(work, request.by, request.release)}, stopped`;
     context.store.job(context.entry).attempt(error);
+    work.database.hasTriedMigration = true;
     return undefined;
   });
   work.state.sealer.sealAll();
