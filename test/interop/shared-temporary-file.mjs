@@ -2,6 +2,7 @@
 import { once } from 'node:events';
 import process from 'node:process';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
+import { systemFiles } from '../../dist/common/platform/disk/sync-files.js';
 import { openTemporaryFile, readShared } from '../../dist/common/platform/disk/temporary-file.js';
 
 if (isMainThread) {
@@ -13,6 +14,6 @@ if (isMainThread) {
   file.close();
 } else {
   const bytes = new Uint8Array(2);
-  readShared(workerData, 1, bytes);
+  readShared(systemFiles, workerData, 1, bytes);
   parentPort.postMessage(bytes.join());
 }
