@@ -1,9 +1,4 @@
-import {
-  type Clock,
-  failureOfDefect,
-  isStackOverflow,
-  QuorateError,
-} from '../common/base/index.ts';
+import { type Clock, errorOfDefect, isStackOverflow } from '../common/base/index.ts';
 import {
   type DirectoryOptions,
   diskSpaceSync,
@@ -81,9 +76,7 @@ export function withEngine<T>(use: (engine: Engine) => T): T {
   try {
     return use(engine);
   } catch (error) {
-    if (!isStackOverflow(error)) throw error;
-    const reason = failureOfDefect(error);
-    throw new QuorateError(reason.code, reason.message, reason);
+    throw isStackOverflow(error) ? errorOfDefect(error) : error;
   } finally {
     engine.closeAll();
   }

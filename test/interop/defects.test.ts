@@ -150,11 +150,11 @@ describe.each(['this release', '0.7.0'])('with the client of %s', (name) => {
   });
 });
 
-test.each([
-  ['sql', current.sqlMigration('0002', `INSERT INTO item VALUES (${DEFECT.script})`)],
-  [
-    'function',
-    current.codeMigration('0002', {
+const FATAL_MIGRATIONS = {
+  sql: ({ sqlMigration }: Library) =>
+    sqlMigration('0002', `INSERT INTO item VALUES (${DEFECT.script})`),
+  function: ({ codeMigration }: Library) =>
+    codeMigration('0002', {
       revision: 1,
       run: async (tx) => {
         await tx.execute(insert(DEFECT.executor)).catch(() => {
@@ -162,20 +162,29 @@ test.each([
         });
       },
     }),
-  ],
-])('a migration (%s) that stops its node is not sent to the next one', async (database, entry) => {
-  const entries = [current.sqlMigration('0001', 'CREATE TABLE item (content)'), entry];
-  const schema = { migrations: current.defineMigrations({ entries }) };
-  const start = (): Promise<unknown> => {
-    const db = current.connect({ servers, database, schema, log: () => undefined });
+};
+
+describe.each(['sql', 'function'] as const)('a migration (%s) that stops its node', (kind) => {
+  function start(library: Library, database: string): Promise<unknown> {
+    const first = library.sqlMigration('0001', 'CREATE TABLE item (content)');
+    const entries = [first, FATAL_MIGRATIONS[kind](library)];
+    const schema = { migrations: library.defineMigrations({ entries }) };
+    const db = library.connect({ servers, database, schema, log: () => undefined });
     onTestFinished(() => db.close());
     return Promise.resolve(db.schema?.ready()).catch((error) => error);
-  };
-  const message = expect.stringMatching(/has stopped the leader.*quorate migrate repair 0002/);
-  const stuck = expect.objectContaining({ code: 'MIGRATION_STUCK', message });
-  expect(await Promise.all([start(), start(), start()])).toEqual([stuck, stuck, stuck]);
-  expect(await start()).toEqual(stuck);
-  await expectIntact(open(current), 1);
+  }
+
+  test.each(['this release', '0.7.0'])('is not sent to the next one by %s', async (release) => {
+    const message = expect.stringMatching(/has stopped the leader.*quorate migrate repair 0002/);
+    const stuck = expect.objectContaining({ code: 'MIGRATION_STUCK', message });
+    const instance = (): Promise<unknown> =>
+      start(libraries[release], `${kind}-${release.replace(' ', '-')}`);
+    const errors = await Promise.all([instance(), instance(), instance()]);
+    // In 0.7.0, the instance that ran the function reports what the function has thrown.
+    if (release !== '0.7.0' || kind === 'sql') expect(errors).toEqual([stuck, stuck, stuck]);
+    expect(await instance()).toEqual(stuck);
+    await expectIntact(open(current), 1);
+  });
 });
 
 test("the application's thread survives too, and the log, the metrics and the status say so", async () => {

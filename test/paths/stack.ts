@@ -314,8 +314,9 @@ export class Stack {
     new Reader({ ...shared, port: readerEnd, directory, faults: this.#faultsOn('reader') });
     const { engineBytes } = LIMITS;
     const published = { ...shared, module: () => sqlite, directory: () => directory, engineBytes };
-    const forks = Forks.short({ ...published, faults: this.#faultsOn('consensus') });
     const recorder = new NodeRecorder(clock);
+    const faulty = { faults: this.#faultsOn('consensus'), onDefect: recorder.defects.add };
+    const forks = Forks.short({ ...published, ...faulty });
     const disk = medium.mount();
     const found = await FoundDirectory.read(disk, machinePort, recorder.work);
     const node = await Node.start(

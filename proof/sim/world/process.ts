@@ -468,6 +468,8 @@ export class SimulatedProcess {
       engineBytes: code.LIMITS.engineBytes,
     };
     const recorder = new code.NodeRecorder(clock, log);
+    // Releases up to 0.7.0 record no defects.
+    const onDefect = released ? undefined : recorder.defects.add;
     const readMemory = new SharedArrayBuffer(SHARED_READ_STATE_BYTES);
     const reads = new SharedReadState(clock, readMemory);
     // Today's programs cannot read the memory of another version. They use the network then.
@@ -478,14 +480,14 @@ export class SimulatedProcess {
           directory: () => threads?.application ?? directory,
           reads,
           faults: faultsOn('application'),
-          onDefect: recorder.defects.add,
+          onDefect,
         };
     this.threads = released ? undefined : { machine, reader: readerThread };
     const grantsLeases = !released && this.#environment.clockSkew <= LEASE_SKEW;
     if (grantsLeases)
       this.#environment.invariants.leases.started(this.id, () => reads.leased()?.index);
     const forks = hasShortReader
-      ? code.Forks.short({ ...published, faults: faultsOn('consensus') })
+      ? code.Forks.short({ ...published, faults: faultsOn('consensus'), onDefect })
       : undefined;
     const disk = this.disk.mount();
     const port = watchedMachinePort(nodeEnd, {

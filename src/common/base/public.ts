@@ -16,6 +16,7 @@ export type {
   ArchiveEnd,
   ArchiveReport,
   BackupReport,
+  DefectCounts,
   HealthEvidence,
   LockReason,
   LogIndex,

@@ -1,5 +1,4 @@
-import type { Clock, Defect, Logger } from '../base/index.ts';
-import type { DefectCounts } from './public.ts';
+import type { Clock, Defect, DefectCounts, Logger } from '../base/index.ts';
 
 /** For how long the status names a defect. */
 const RECENT_MS = 3_600_000;

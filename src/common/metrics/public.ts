@@ -2,6 +2,7 @@
 import type {
   ArchiveReport,
   BackupReport,
+  DefectCounts,
   HealthEvidence,
   LockReason,
   LogIndex,
@@ -59,9 +60,6 @@ export interface NodeMeasurements {
   /** Older releases do not report it. */
   readonly defects?: DefectCounts | undefined;
 }
-
-/** Number of defects that the node has survived by replacing an instance of SQLite, by the thread that has met them. */
-export type DefectCounts = Readonly<Record<'sql' | 'reader' | 'consensus' | 'application', number>>;
 
 /** The leader, as far as this node knows. */
 export interface LeaderHint {

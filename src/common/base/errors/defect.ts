@@ -1,3 +1,4 @@
+import type { DefectCounts } from '../types.ts';
 import { isError } from '../value-kinds.ts';
 import { messageOf } from './caught.ts';
 import { QuorateError } from './error.ts';
@@ -5,7 +6,7 @@ import { failure, type RequestFailure } from './request-failure.ts';
 import { SQLITE } from './result-codes.ts';
 
 /** A kind of thread that runs SQL. */
-export type DefectThread = 'sql' | 'reader' | 'consensus' | 'application';
+export type DefectThread = keyof DefectCounts;
 
 /** An exception after which a thread has replaced its instance of SQLite. */
 export interface Defect {
@@ -55,6 +56,12 @@ export function isStackOverflow(error: unknown): boolean {
 /** Returns the failure of a statement that has ended with an unexpected exception. No client retries it (M40). */
 export function failureOfDefect(error: unknown): RequestFailure {
   return isStackOverflow(error) ? TOO_DEEP : INTERNAL;
+}
+
+/** Like `failureOfDefect`, for a caller on the same thread. */
+export function errorOfDefect(cause: unknown): QuorateError {
+  const reason = failureOfDefect(cause);
+  return new QuorateError(reason.code, reason.message, { ...reason, cause });
 }
 
 /** Describes an unexpected exception for the node's log. */

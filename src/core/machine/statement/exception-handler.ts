@@ -1,6 +1,6 @@
 import { DamagedPage, defectOf, isError, type Port } from '../../../common/base/index.ts';
 import type { Engine } from '../../engine/index.ts';
-import type { FromReader, LastAnswer, RequestFailure, Submit } from '../messages.ts';
+import type { FromReader, LastAnswer, Submit } from '../messages.ts';
 
 /** The SQL thread or a reader. */
 interface Thread<Job> {
@@ -17,7 +17,7 @@ interface Thread<Job> {
   /** Ends the work that has needed an abandoned instance of SQLite. The first of `unwound` has met `error`. */
   endLostWork(unwound: readonly Job[], error: unknown): void;
   /** Returns the last answer to the request at which the thread dies. */
-  lastFailure?(job: Job, error: unknown): RequestFailure;
+  lastAnswer?(job: Job, error: unknown): LastAnswer;
 }
 
 /** Decides what an unexpected exception costs: a thread's instance of SQLite, or the node (M40). */
@@ -50,8 +50,7 @@ export class ExceptionHandler<Job extends { readonly submit: Submit }> {
     const cause = this.#causeOf(error);
     // A damaged page is this node's own, so its request may go to another one.
     const job = cause instanceof DamagedPage ? undefined : this.unwound.at(0);
-    const failure = job && this.#thread.lastFailure?.(job, cause);
-    this.#postFatal(cause, failure && { request: job.submit.request, failure });
+    this.#postFatal(cause, job && this.#thread.lastAnswer?.(job, cause));
   }
 
   #survives(error: unknown): boolean {

@@ -5,11 +5,16 @@ import {
   MIGRATION_STOPPED_NODE,
   must,
   SQLITE,
+  shellCommand,
 } from '../../../common/base/index.ts';
-import type { RequestFailure } from '../messages.ts';
+import type { LastAnswer, RequestFailure } from '../messages.ts';
 import { claimOf, type MigrationExecutor } from './migrations/migration-executor.ts';
 import type { MachineParts } from './parts.ts';
 import type { WriterJob, WriterSession } from './writer-session.ts';
+
+const STOPPED_LEADER =
+  'the migration has met a defect in Quorate, which has stopped the leader. Please report it with the log of that ' +
+  'node. Then correct the migration, or start it again';
 
 /** Clients that were written for dqlite retry after BUSY_SNAPSHOT. */
 const LOST_WITH_SQLITE = failure('TX_ABORTED', DISPLACED, {
@@ -75,12 +80,22 @@ function endWork(
  * Returns the last answer to the request at which the SQL thread dies. A dead thread seals nothing, so only what the
  * request had committed earlier can reach the log.
  */
-export function lastFailureOf(job: WriterJob, error: unknown): RequestFailure {
+export function lastAnswerTo(job: WriterJob, error: unknown): LastAnswer {
   const { observed } = job;
+  const { request, database } = job.submit;
   const hasCommitted = observed?.kind === 'speculative' && observed.wrote;
-  const reason = failureOfCulprit(job, error, MIGRATION_STOPPED_NODE);
-  const message = `${reason.message}. That node has stopped`;
-  return { ...reason, message, outcome: hasCommitted ? 'unknown' : 'rolled-back' };
+  const outcome = hasCommitted ? 'unknown' : 'rolled-back';
+  const failure = failureOfCulprit(job, error, MIGRATION_STOPPED_NODE);
+  const claim = claimOf(job);
+  if (claim === undefined) {
+    const message = `${failure.message}. That node has stopped`;
+    return { request, failure: { ...failure, message, outcome } };
+  }
+  const { namespace, name, manifest, run, by, release } = claim;
+  const message = `${name}: ${STOPPED_LEADER}: ${shellCommand`quorate migrate repair ${name}`}`;
+  const report = { op: 'failed', namespace, name, manifest, run, by, release };
+  const json = JSON.stringify({ ...report, reason: STOPPED_LEADER, isFinal: true });
+  return { request, failure: { ...failure, message, outcome }, migration: { database, json } };
 }
 
 /** A migration needs a code of its own, since clients try it again at once after any other. */
