@@ -72,6 +72,7 @@ what is no rate, then how each contestant was set up.
   --rounds N        runs of each in turn (default 5)
   --seconds S       length of a run, after a warm-up of half of it (default 3)
   --warm-up S       load on each cluster of Quorate before its first row, half with 64 clients and half with one (default 20)
+  --reverse         warm up the builds in reverse order. The first one can lose up to a fifth, so compare builds in both
   --megabytes N     size of the largest database (default 1000)
   --query S         length of the long query (default 10)
   --limit S         ends the bench, with what it has, when a row takes longer (default 3600)
@@ -112,6 +113,7 @@ export function benchOptions(): BenchOptions | undefined {
       rounds: text,
       seconds: text,
       'warm-up': text,
+      reverse: { type: 'boolean', default: false },
       with: { type: 'string', multiple: true, default: [] },
       megabytes: text,
       query: text,
@@ -162,6 +164,7 @@ export function benchOptions(): BenchOptions | undefined {
     },
     // Short runs measure code that is still being compiled in any case.
     warmUpSeconds: positive(values['warm-up'], defaults.warmUp, '--warm-up') / 2,
+    isReversed: values.reverse,
     limitSeconds: positive(values.limit, 3_600, '--limit'),
     directory: values.dir,
     output: values.out ?? publication?.output ?? 'bench/results/latest',

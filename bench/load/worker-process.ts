@@ -44,6 +44,8 @@ export class WorkerProcess {
     const child = fork(file, args, {
       ...options,
       env,
+      // V8 would shrink the heap of a process that is idle while others warm up, and its next requests would be slow.
+      execArgv: [...process.execArgv, '--no-memory-reducer'],
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
     const worker = new WorkerProcess(program, child);

@@ -27,10 +27,8 @@ export type Start = (stage: Stage, build: Build) => Promise<QuorateCluster>;
 export const shared: Start = (stage, build) => stage.quorate(build);
 
 /** Returns all participating builds, with that of this tree first. */
-export async function allBuilds(stage: Stage, start: Start): Promise<QuorateCluster[]> {
-  const clusters: QuorateCluster[] = [];
-  for (const build of stage.builds) clusters.push(await start(stage, build));
-  return clusters;
+export function allBuilds(stage: Stage, start: Start): Promise<QuorateCluster[]> {
+  return stage.inTurn(stage.builds, (build) => start(stage, build));
 }
 
 /** Quorate through its programming interface. */

@@ -36,6 +36,8 @@ export interface StageOptions {
   readonly given: Given;
   /** Half of the time for which each Quorate cluster is under load before its first row. */
   readonly warmUpSeconds: number;
+  /** Whether the builds warm up in reverse order, so that this tree's is the last. */
+  readonly isReversed: boolean;
 }
 
 /**
@@ -47,6 +49,7 @@ export class Stage {
   readonly warmUpSeconds: number;
   /** With that of this tree first. */
   readonly builds: readonly Build[];
+  readonly #isReversed: boolean;
   readonly #peers: ReadonlySet<PeerName>;
   readonly #programs: Given['programs'];
   readonly #told: (text: string) => void;
@@ -57,16 +60,24 @@ export class Stage {
   readonly #ends: { readonly purpose: string; end(): Promise<void> }[] = [];
 
   constructor(
-    { directory, peers, given, warmUpSeconds }: StageOptions,
+    { directory, peers, given, warmUpSeconds, isReversed }: StageOptions,
     told: (text: string) => void,
   ) {
     this.warmUpSeconds = warmUpSeconds;
+    this.#isReversed = isReversed;
     this.builds = [OWN_BUILD, ...given.builds];
     this.#programs = given.programs;
     mkdirSync(directory, { recursive: true });
     this.directory = mkdtempSync(join(directory, 'quorate-bench-'));
     this.#peers = peers;
     this.#told = told;
+  }
+
+  /** Starts and warms up one after another. The results are in the order of `all`, also if the work was not. */
+  async inTurn<T, R>(all: readonly T[], prepare: (each: T) => Promise<R>): Promise<R[]> {
+    const results: R[] = [];
+    for (const each of this.#isReversed ? all.toReversed() : all) results.push(await prepare(each));
+    return this.#isReversed ? results.toReversed() : results;
   }
 
   /** Returns a line for each of these contestants that was asked for and did not take part, with the reason. */

@@ -64,13 +64,12 @@ function standardRow(id: string, title: string, load: StandardLoad, { isFirst = 
     title,
     who: [OWN_BUILD.name, POSTGRES, ...(isFirst ? [NATIVE] : [])],
     contestants: async (stage) => {
-      const contestants: Contestant[] = [];
-      for (const system of await systemsOn(stage)) {
-        contestants.push(await warmContestant(stage, system, load));
-        if (work === 'tpcc' && system.kind === 'quorate')
-          contestants.push(await warmContestant(stage, system, { ...load, concurrent: true }));
-      }
-      return contestants;
+      const warm = async (system: StandardSystem): Promise<Contestant[]> => {
+        const plain = await warmContestant(stage, system, load);
+        if (work !== 'tpcc' || system.kind !== 'quorate') return [plain];
+        return [plain, await warmContestant(stage, system, { ...load, concurrent: true })];
+      };
+      return (await stage.inTurn(await systemsOn(stage), warm)).flat();
     },
     verify: async (stage) => await verify(await systemsOn(stage), work, load),
     purposes: [work],
