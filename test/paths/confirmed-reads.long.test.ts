@@ -31,6 +31,17 @@ async function expectNoRounds(cluster: ReadingCluster, reader: Reader): Promise<
   expect(cluster.counts.rounds).toBe(rounds);
 }
 
+test('the reads that a client begins in one turn of the event loop share a question', async () => {
+  const cluster = await ReadingCluster.of(3);
+  const reader = cluster.connected();
+  await expectNoRounds(cluster, reader);
+  const before = { ...cluster.counts };
+  await cluster.until(Promise.all(Array.from({ length: 50 }, () => reader.read())));
+  expect(cluster.counts.rounds).toBe(before.rounds);
+  // The first read asks at once, and one of the two questions may go to both followers.
+  expect(cluster.counts.confirms - before.confirms).toBeLessThanOrEqual(3);
+});
+
 describe.each(READERS)('%s', (_name, start, byTheLeader) => {
   test('reads in one round trip, also while other reads are under way', async () => {
     const cluster = await ReadingCluster.of(3);
@@ -104,6 +115,17 @@ describe.each(READERS)('%s', (_name, start, byTheLeader) => {
     cluster.silence(1n);
     await cluster.writeOnSuccessor(FOLLOWERS);
     expect(await cluster.resultOf(reader.read())).not.toBe(0);
+  });
+
+  test('M38: reads that begin together do not share the question of earlier ones', async () => {
+    const cluster = await ReadingCluster.of(3, [1n]);
+    const reader = await start(cluster);
+    const together = () => [1, 2, 3].map(() => reader.read());
+    await expectNoRounds(cluster, reader);
+    await cluster.until(Promise.all(together()));
+    cluster.silence(1n);
+    await cluster.writeOnSuccessor(FOLLOWERS);
+    for (const read of together()) expect(await cluster.resultOf(read)).not.toBe(0);
   });
 
   test('M38: a follower that is silent confirms nothing', async () => {

@@ -284,13 +284,7 @@ export const node = [
   {
     name: 'read-index-of-whoever-answers',
     rule: 'M20',
-    patches: [
-      [
-        'core/node/peers/leader-link.ts',
-        'response.nodeId !== this.#leader.id',
-        'response.nodeId === 0n',
-      ],
-    ],
+    patches: [['core/node/peers/leader-link.ts', 'if (id !== this.#leader.id)', 'if (id === 0n)']],
     directed: ['core/node/two-clusters.long.test.ts', 'a follower takes no read index from a node'],
   },
 ];

@@ -82,6 +82,13 @@ export const reads = [
     fallback: [confirmed, 'a follower that is silent confirms nothing'],
   },
   {
+    name: 'reads-share-a-question-that-was-sent-before-them',
+    rule: 'M38',
+    profiles: deposing,
+    patches: [[ofClient, 'this.#next = undefined;', '']],
+    fallback: [confirmed, 'reads that begin together do not share the question of earlier ones'],
+  },
+  {
     name: 'reads-replica-ignores-the-follower',
     rule: 'M38',
     profiles: deposing,

@@ -7,6 +7,8 @@ import { VoterLinks } from './voter-links.ts';
 const REDIAL_MS = 5_000;
 /** The pause between two trials doubles within these bounds, in ms, until a read has been confirmed. */
 const PAUSE_MS = { least: 25, most: 10_000 } as const;
+/** The followers pass a trial if one of them needs at most this much longer than a round of the leader, in ms. */
+const TRIAL_SLACK_MS = 2;
 
 /**
  * Asks a follower, in the name of its leader, for a client or a replica (M38). A question that fails makes its read
@@ -45,7 +47,7 @@ export class ConfirmingFollowers {
       if (isConfirmed) answered(follower);
       else if (++refusals === asked.length) answered(undefined);
     });
-    if (asked.length === 0) this.suspend();
+    if (asked.length === 0) this.areReliable = false;
     return asked;
   }
 
@@ -58,26 +60,28 @@ export class ConfirmingFollowers {
     return true;
   }
 
-  passedTrial(): void {
-    this.areReliable = true;
+  /** `excessMs` is how much longer a follower has needed to confirm than a round of the leader would have. */
+  endTrial(excessMs: number): void {
+    if (excessMs <= TRIAL_SLACK_MS) this.areReliable = true;
   }
 
-  /** Called when a read has been confirmed in time. After the next failure, a trial is due at once. */
-  resetPause(): void {
+  /** Call this when a read knows whether the followers have confirmed it in time. */
+  endRead(isConfirmed: boolean): void {
+    if (isConfirmed) this.#resetPause();
+    else this.areReliable = false;
+  }
+
+  /** After the next failure, a trial is due at once. */
+  #resetPause(): void {
     this.#pauseMs = PAUSE_MS.least;
     this.#nextTrialAt = Number.NEGATIVE_INFINITY;
-  }
-
-  /** Called when the followers have refused a read, or were late. */
-  suspend(): void {
-    this.areReliable = false;
   }
 
   /** Closes the connections and starts anew, as for another leader. */
   forget(): void {
     this.#links.use();
-    this.suspend();
-    this.resetPause();
+    this.areReliable = false;
+    this.#resetPause();
   }
 
   close(): void {
