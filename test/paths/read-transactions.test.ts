@@ -1,4 +1,4 @@
-// Read-only transactions that begin on the application's thread, and keep their snapshot when they move to a reader.
+// Read-only transactions that begin on the application's thread or the consensus thread, and keep their snapshot when they move to a reader.
 import { afterAll, beforeEach, describe, expect, test } from 'vitest';
 import type { Transaction } from '../../src/client/index.ts';
 import { LIMITS } from '../../src/common/base/index.ts';
@@ -24,7 +24,8 @@ const MOVES: Record<string, (tx: Transaction) => Promise<unknown>> = {
   'a write': (tx) =>
     expect(tx.execute('delete from counter')).rejects.toMatchObject({ code: 'SQLITE_READONLY' }),
   'a batch': (tx) => tx.batch([READ, READ]),
-  'a stream': (tx) => tx.stream(READ).next(),
+  'a stream': (tx) =>
+    tx.stream('select zeroblob(9000) from (values (1), (2), (3), (4), (5))').next(),
   'calls at once': (tx) => Promise.all([read(tx), tx.query('pragma user_version'), read(tx)]),
   'a pause': () => stack.sleep(500),
 };
@@ -52,7 +53,13 @@ test.for([0, 1])(
   },
 );
 
-describe.for([0, 1])('in application %i', (at) => {
+describe.for([
+  [0, 'application'],
+  [1, 'application'],
+  [0, 'consensus'],
+  [1, 'consensus'],
+] as const)('on node %i, begun on the %s thread', ([at, thread]) => {
+  beforeEach(() => stack.force([`${thread}-read`]));
   const db = stack.clients[at].database('app');
   const inTransaction = (run: (tx: Transaction) => Promise<void>): Promise<void> =>
     stack.run(db.transaction(run, { mode: 'read' }));
@@ -64,7 +71,7 @@ describe.for([0, 1])('in application %i', (at) => {
       const newer = await raise();
       expect([(await db.first(READ))?.n, await read(tx)]).toEqual([newer, n]);
     });
-    expect([...threads]).toEqual(['application']);
+    expect([...threads]).toEqual([thread]);
   });
 
   test.for(Object.keys(MOVES))('the snapshot outlasts a move for %s (M36)', async (cause) => {
@@ -75,7 +82,7 @@ describe.for([0, 1])('in application %i', (at) => {
       await raise();
       expect(await read(tx)).toBe(n);
     });
-    expect([...threads]).toEqual(['application', 'reader']);
+    expect([...threads]).toEqual([thread, 'reader']);
   });
 
   test.for([0, 500])('the first query chooses the snapshot, after a pause of %i ms', async (ms) => {
@@ -90,10 +97,36 @@ describe.for([0, 1])('in application %i', (at) => {
   test('the snapshot keeps its schema', async () => {
     await inTransaction(async (tx) => {
       const before = await tx.query('select * from counter');
-      await writer.execute(`alter table counter add column added_${at}`);
+      await writer.execute(`alter table counter add column added_${thread}_${at}`);
       await stack.sleep(500);
       expect(await tx.query('select * from counter')).toEqual(before);
     });
+  });
+
+  test('one that stays open is listed, and an operator can cancel it', async () => {
+    const { cluster } = stack.clients[at];
+    const listed = async () => (await stack.run(cluster.activity())).entries;
+    const tx = await stack.run(db.transaction('read'));
+    await stack.run(read(tx));
+    expect(await listed()).toEqual([]);
+    await stack.run(stack.sleep(1_500));
+    const entries = await listed();
+    expect(entries).toMatchObject([{ database: 'app', state: 'running' }]);
+    if (thread === 'consensus') expect(entries[0].sql).toBe(READ);
+    expect(await stack.run(cluster.cancel(entries[0].id))).toBe(true);
+    expect(await listed()).toEqual([]);
+    await expect(stack.run(read(tx))).rejects.toMatchObject({
+      code: 'TX_ABORTED',
+      message: expect.stringContaining('cancelled by an operator'),
+    });
+  });
+
+  test('a forgotten one ends at the time limit of the node', async () => {
+    const tx = await stack.run(db.transaction('read'));
+    await stack.run(read(tx));
+    await stack.run(stack.sleep(LIMITS.transactionTotalMs + 1_000));
+    expect((await stack.run(stack.clients[at].cluster.activity())).entries).toEqual([]);
+    await expect(stack.run(read(tx))).rejects.toMatchObject({ code: 'TRANSACTION_TOO_LONG' });
   });
 });
 
@@ -110,9 +143,14 @@ test('if its database is deleted before the move, it can commit, but reads nothi
   await expect(stack.run(read(reading))).rejects.toThrow('deleted or replaced');
 });
 
-test('a forgotten transaction ends at the time limit of the node', async () => {
-  const tx = await stack.run(writer.transaction('read'));
+test('one that could not move from the consensus thread runs nothing outside of its snapshot', async () => {
+  stack.force(['consensus-read']);
+  const db = stack.clients[0].database('replaced');
+  await stack.run(db.execute('create table counter (n)'));
+  const tx = await stack.run(db.transaction('read'));
   await stack.run(read(tx));
-  await stack.run(stack.sleep(LIMITS.transactionTotalMs + 1_000));
-  await expect(stack.run(read(tx))).rejects.toMatchObject({ code: 'TRANSACTION_TOO_LONG' });
+  await stack.run(db.deleteDatabase());
+  await stack.run(db.execute('create table counter as select 1 as n'));
+  await stack.run(stack.sleep(500));
+  await expect(stack.run(read(tx))).rejects.toThrow('deleted or replaced');
 });

@@ -330,7 +330,7 @@ export class Stack {
         logger: silent,
         machine: machinePort,
         readers: [readerPort],
-        shortReader: new ShortReader(forks),
+        shortReader: new ShortReader(Forks.forSockets({ ...published, ...faulty })),
         forks,
         forcedPaths,
         directory,

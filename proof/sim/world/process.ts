@@ -486,9 +486,11 @@ export class SimulatedProcess {
     const grantsLeases = !released && this.#environment.clockSkew <= LEASE_SKEW;
     if (grantsLeases)
       this.#environment.invariants.leases.started(this.id, () => reads.leased()?.index);
-    const forks = hasShortReader
-      ? code.Forks.short({ ...published, faults: faultsOn('consensus'), onDefect })
-      : undefined;
+    const ofConsensus = { ...published, faults: faultsOn('consensus'), onDefect };
+    const forks = hasShortReader ? code.Forks.short(ofConsensus) : undefined;
+    // Simulated time stands still during a read. With the budget of transactions, many more reads are declined.
+    const readsInTime = forks !== undefined && !released && draw % 5 < 3;
+    const readForks = readsInTime ? code.Forks.forSockets(ofConsensus) : forks;
     const disk = this.disk.mount();
     const port = watchedMachinePort(nodeEnd, {
       id: this.id,
@@ -513,7 +515,7 @@ export class SimulatedProcess {
         sharedReads: new SharedReadState(clock, readMemory),
         promiseMs: grantsLeases ? undefined : 0,
         readers: [readerPort],
-        shortReader: forks && new code.ShortReader(forks),
+        shortReader: readForks && new code.ShortReader(readForks),
         forks,
         directory,
         electionTimeoutMs: this.#environment.electionTimeoutMs(this.id),

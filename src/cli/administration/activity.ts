@@ -26,7 +26,7 @@ export const activityCommand: Command = {
   usage: 'quorate activity [-s HOST:PORT,…] [--json]',
   description:
     'Asks every member for the transactions that hold a write lock, the writes that wait for one, and the queries ' +
-    'that have run for a second or more. It also lists the statements at which concurrent transactions have ' +
+    'and read-only transactions that have run for a second or more. It also lists the statements at which concurrent transactions have ' +
     'conflicted in the last five minutes. SQL is shown without its values.\n\n' +
     'The exit code is 1 if a member could not be asked.',
   options: {

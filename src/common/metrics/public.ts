@@ -394,7 +394,7 @@ export interface ActivityEntry {
   /** Address of the node that reports it. */
   readonly node: string;
   readonly database: string;
-  /** It is 'holding' the write lock, 'waiting' for it, or a query that has been 'running' for a second or more. */
+  /** It is 'holding' the write lock, 'waiting' for it, or a query or read-only transaction that has been 'running' for a second or more. */
   readonly state: 'holding' | 'waiting' | 'running';
   /** The client's process and host, as it names them, and the address of its connection. */
   readonly client: string;

@@ -11,6 +11,11 @@ export class FastPaths {
     this.#forced = forced;
   }
 
+  /** False only if a test leaves this path out. */
+  offers(path: FastPath): boolean {
+    return this.#forced?.includes(path) ?? true;
+  }
+
   /** Whether `choosePath` takes this fast path for a request, unless the path is not on offer for it now. */
   takes(path: FastPath, work: PathWork, situation: Situation): boolean {
     if (choosePath(work, situation, path) !== path) return false;

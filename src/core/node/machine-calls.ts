@@ -6,7 +6,7 @@ import {
   QuorateError,
 } from '../../common/base/index.ts';
 import type { ChangedPages, StoredPages } from '../../common/cluster/index.ts';
-import type { FromMachine, MachineStatistics, ToMachine } from '../machine/index.ts';
+import type { Cancellation, FromMachine, MachineStatistics, ToMachine } from '../machine/index.ts';
 
 type Question = Extract<ToMachine, { readonly id: number }>;
 type Reply = Extract<FromMachine, { readonly id: number }>;
@@ -64,12 +64,29 @@ export class MachineCalls {
   }
 
   /** Sends a question and returns its answer, which comes after the SQL thread has handled all earlier messages. */
-  async ask<K extends Reply['kind']>(
+  ask<K extends Reply['kind']>(
     kind: K,
     question: Question,
     transfer?: readonly ArrayBuffer[],
   ): Promise<ReplyOf<K>> {
-    const { id } = question;
+    return this.#await(kind, question.id, () => this.#port.post(question, transfer));
+  }
+
+  /** Has a transaction rolled back for an operator, on the SQL thread or on the `reader` that runs it. */
+  async cancel(
+    transaction: Pick<Cancellation, 'session' | 'request'>,
+    reader?: Pick<Port<Cancellation, unknown>, 'post'>,
+  ): Promise<boolean> {
+    const question = { kind: 'cancel', id: this.nextId(), ...transaction } as const;
+    const post = (): void => (reader ?? this.#port).post(question);
+    return (await this.#await('cancelled', question.id, post)).isRolledBack;
+  }
+
+  async #await<K extends Reply['kind']>(
+    kind: K,
+    id: number,
+    post: () => void,
+  ): Promise<ReplyOf<K>> {
     const reply = await new Promise<Reply>((resolve, reject) => {
       assert(
         this.#waiting.get(id) === undefined,
@@ -77,7 +94,7 @@ export class MachineCalls {
       );
       if (this.#failed !== undefined) throw this.#failed;
       this.#waiting.set(id, { resolve, reject });
-      this.#port.post(question, transfer);
+      post();
     });
     assert(
       reply.kind === kind,

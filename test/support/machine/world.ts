@@ -484,7 +484,7 @@ export class ReaderWorld {
     for (; this.#seen < this.port.sent.length; this.#seen++) {
       const message = this.port.sent[this.#seen];
       if (message.kind === 'fatal') throw new Error(message.message);
-      if (message.kind === 'defect') continue;
+      if (message.kind !== 'answer') continue;
       const list = this.answers.get(message.request) ?? [];
       list.push(message);
       this.answers.set(message.request, list);

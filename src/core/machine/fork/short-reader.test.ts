@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { loadSqlite } from '../../../../proof/sim/platform.ts';
 import { longTest } from '../../../../test/support/long-test.ts';
 import { World } from '../../../../test/support/machine/world.ts';
@@ -14,7 +14,7 @@ const many = (count: number) =>
 class Reads {
   readonly world = new World();
   readonly #reader = new ShortReader(
-    Forks.short({
+    Forks.forSockets({
       module: loadSqlite,
       directory: () => this.world.machine.directory,
       engineBytes: 2 ** 30,
@@ -71,18 +71,17 @@ describe('short reads', () => {
     const reads = new Reads();
     reads.change(`insert into t(x) ${many(20_000).replace('n, printf', 'printf')}`);
     const declined = [
-      'select count(*) from t', // one operation, many pages
       'select max(x) from t',
       'pragma integrity_check', // tells what failed as rows
       'pragma quick_check(t)',
       "with recursive c(n) as (select 1 union all select n + 1 from c) select 'for ever' from c where n < 0",
-      many(200),
+      many(2_000),
       'select zeroblob(100000)',
       `select '${'long'.repeat(2000)}'`,
       // One operation, which nothing interrupts.
       "select x from t where x like '%t%w%o%'",
       "select instr(x, 'w') from t",
-      'select json_array(x) from t',
+      "select replace(x, 'w', 'v') from t",
       'select y from t',
       'select',
       '',
@@ -103,6 +102,27 @@ describe('short reads', () => {
     expect(reads.answer('select x from t', [1n])).toBeUndefined();
   });
 
+  it('build JSON and search a full-text index, but leave ranking to a reader', () => {
+    const reads = new Reads();
+    reads.change('create virtual table words using fts5(x)');
+    reads.change('insert into words select x from t');
+    expect(reads.rows('select json_group_array(json_array(x)) from t')).toEqual([
+      ['[["one"],["two"]]'],
+    ]);
+    expect(reads.rows("select x from words where words match 'tw*'")).toEqual([['two']]);
+    expect(reads.answer("select x from words('two') order by rank")).toBeUndefined();
+  });
+
+  it('decline a query when its time is over, even within one operation', () => {
+    const reads = new Reads();
+    reads.change(`insert into t(x) ${many(20_000).replace('n, printf', 'printf')}`);
+    const { clock } = reads.world;
+    let now = clock.now();
+    vi.spyOn(clock, 'now').mockImplementation(() => (now += 0.2));
+    expect(reads.answer('select count(*) from t')).toBeUndefined();
+    expect(reads.rows('select x from t where id = 1')).toEqual([['one']]);
+  });
+
   it('describe a statement of any kind without running it', () => {
     const reads = new Reads();
     expect(reads.describe('insert into t(x) values (:x)')?.end).toMatchObject({
@@ -118,7 +138,7 @@ describe('short reads', () => {
 
   it('do not keep a version pinned after a declined query', () => {
     const reads = new Reads();
-    reads.answer(many(200));
+    reads.answer(many(2_000));
     reads.change('delete from t');
     expect(reads.rows('select count(*) from t')).toEqual([[0]]);
   });

@@ -7,6 +7,8 @@ import type { SqlJob } from '../statement/sql-job.ts';
 import { SqlSession } from '../statement/sql-session.ts';
 import type { PooledConnection } from './pool.ts';
 
+export const CANCELLED = rolledBack('TX_ABORTED', 'it was cancelled by an operator', SQLITE.ABORT);
+
 /** A client session that is served by a reader, and so can only run queries. */
 export class ReaderSession extends SqlSession {
   pooled: PooledConnection | undefined;

@@ -1,3 +1,4 @@
+import type { Port } from '../../../common/base/index.ts';
 import { isDraftConflict } from '../../../common/drafts/index.ts';
 import {
   type ActivityEntry,
@@ -7,14 +8,14 @@ import {
   type NodeActivity,
   queueText,
 } from '../../../common/metrics/index.ts';
-import type { LockHolder, QueueReport } from '../../machine/index.ts';
+import type { Cancellation, LockHolder, QueueReport } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { Caller, RequestFailure } from '../contract.ts';
 import { LongQueues } from './long-queues.ts';
 import { RecentConflicts } from './recent-conflicts.ts';
 import type { Trail } from './trail.ts';
 
-/** A query is listed once it has run for this long, in ms. */
+/** A query or read-only transaction is listed once it has run for this long, in ms. */
 const LONG_MS = 1_000;
 /** A holder counts as a blocker once writes have waited for it for this long, and until none has for `QUIET_MS`. */
 const BLOCKING_MS = 3_000;
@@ -26,7 +27,10 @@ const FINDINGS_MAX = 10;
 
 export interface ActiveSession {
   readonly number: number;
-  readonly readOnly: boolean;
+  /** True if it has an open read-only transaction, which keeps a version of its database in memory. */
+  readonly isReading: boolean;
+  /** The reader thread of a read-only session. */
+  readonly reader: { readonly port: Pick<Port<Cancellation, unknown>, 'post'> } | undefined;
   readonly current: ActiveRequest | undefined;
   /** The trail of its open transaction or its request, if it has either. */
   readonly trail: Trail | undefined;
@@ -63,7 +67,7 @@ interface Blocker {
   isLogged: boolean;
 }
 
-/** Shows who holds and awaits the write locks and which long queries run, and ends any of them for an operator. */
+/** Shows who holds and awaits the write locks and which long reads run, and ends any of them for an operator. */
 export class Activity {
   readonly #node: NodeContext;
   readonly #requests: Requests;
@@ -111,14 +115,12 @@ export class Activity {
   }
 
   async #rollBack({ session, trail }: Found): Promise<boolean> {
-    if (session?.trail !== trail || session.readOnly) return false;
-    const { calls } = this.#node;
-    const of = { session: session.number, request: trail.number };
-    return (await calls.ask('cancelled', { kind: 'cancel', id: calls.nextId(), ...of }))
-      .isRolledBack;
+    if (session?.trail !== trail) return false;
+    const transaction = { session: session.number, request: trail.number };
+    return await this.#node.calls.cancel(transaction, session.reader?.port);
   }
 
-  /** Returns the holders, the long queries and the waiting requests, in this order. */
+  /** Returns the holders, the long queries and read-only transactions, and the waiting requests, in this order. */
   async #find(): Promise<readonly Found[]> {
     const { calls, options } = this.#node;
     const locks = await calls.ask('write-locks', { kind: 'write-locks', id: calls.nextId() });
@@ -132,9 +134,23 @@ export class Activity {
       const { trail, session, runningSince } = request;
       if (trail === undefined || runningSince === undefined || held.has(trail)) continue;
       if (queued.has(request.number)) waiting.push({ state: 'waiting', trail, session, request });
-      else if (runningSince <= longAgo) running.push({ state: 'running', trail, session, request });
+      else if (runningSince <= longAgo) {
+        // Cancelling a long query leaves its read-only transaction open.
+        const toRollBack = session?.reader === undefined ? session : undefined;
+        running.push({ state: 'running', trail, session: toRollBack, request });
+      }
     }
-    return [...holders, ...running, ...waiting];
+    const listed = new Set(running.map(({ trail }) => trail));
+    const reading = this.#readingSince(longAgo).filter(({ trail }) => !listed.has(trail));
+    return [...holders, ...running, ...reading, ...waiting];
+  }
+
+  #readingSince(time: number): readonly Found[] {
+    return [...this.#sessions.values()].flatMap((session) => {
+      const { isReading, trail, current: request } = session;
+      const isLong = isReading && trail?.beganAt !== undefined && trail.beganAt <= time;
+      return isLong ? { state: 'running', trail, session, request } : [];
+    });
   }
 
   #holding(holder: LockHolder): Found | undefined {

@@ -47,10 +47,18 @@ export class Trail {
     if (work.action === 'changes' || work.action === 'ticket') return;
     if (number === this.number) this.lockReason = lockReasonOf(request);
     this.beganAt ??= now;
+    // The BEGIN with which a transaction moves is not the client's last statement.
+    if (request.continuesSnapshot === true && number !== this.number) return;
     if (work.action === 'batch') this.#last = work.statements.runs;
     else if ('label' in work) this.#last = work.label;
     else if (work.action === 'restore') this.#last = '(restore or copy)';
     else this.#last = 'sql' in work ? work.sql : MIGRATION;
+  }
+
+  /** Records a statement that needed no request of its own. */
+  ran(sql: string, now: number): void {
+    this.activeAt = now;
+    this.#last = sql;
   }
 
   progress({ ageMs, sql, queued }: TransactionProgress, now: number): void {

@@ -36,9 +36,8 @@ import {
 import type { NodeRequest, RequestFailure } from '../contract.ts';
 import * as failures from './failures.ts';
 import type { RequestContext } from './request-context.ts';
-import { FRESH } from './routing.ts';
+import { FRESH, READING } from './routing.ts';
 
-const READING: SessionState = { transaction: 'read', aborted: false, ownConnection: false };
 const WRITING: SessionState = { ...READING, transaction: 'write' };
 
 /** The answer of a statement that ran on this thread. */

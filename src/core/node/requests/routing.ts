@@ -5,6 +5,9 @@ import type { NodeRequest } from '../contract.ts';
 /** The initial state of a session, which has not run any statement yet. */
 export const FRESH: SessionState = { transaction: 'none', aborted: false, ownConnection: false };
 
+/** The state of a session whose transaction has not written. */
+export const READING: SessionState = { ...FRESH, transaction: 'read' };
+
 export interface RouteQuestion {
   /** This node is the leader and not handing leadership over. */
   readonly leader: boolean;
@@ -51,7 +54,7 @@ export function route(question: RouteQuestion): Route {
   if (session?.readOnly) {
     if (redirectedBy.length > 0) return REDIRECTED;
     // A read-only transaction keeps the version that its first statement saw, so later statements need not wait.
-    const hasBegun = transaction !== 'none' || request.continuesSnapshot === true;
+    const hasBegun = transaction !== 'none' || aborted || request.continuesSnapshot === true;
     const condition = hasBegun ? 'none' : readCondition(consistency, leader);
     return { target: 'reader', condition };
   }
