@@ -12,7 +12,7 @@ async function read(turn: TurnBudget, isInTransaction: boolean): Promise<void> {
 }
 
 test('transactions that need many turns in all begin in order, and few are open at once', async () => {
-  const turn = new TurnBudget(systemClock, APPLICATION_LIMITS);
+  const turn = new TurnBudget(systemClock);
   const queue = new BeginQueue(systemClock, turn);
   const numbers = Array.from({ length: COUNT }, (_, n) => n);
   const begun: number[] = [];
@@ -31,7 +31,7 @@ test('transactions that need many turns in all begin in order, and few are open 
 });
 
 test('all begin although none ends, and single reads use up every turn', async () => {
-  const turn = new TurnBudget(systemClock, APPLICATION_LIMITS);
+  const turn = new TurnBudget(systemClock);
   const queue = new BeginQueue(systemClock, turn);
   let begun = 0;
   for (let n = 0; n < COUNT; n++) void queue.enter().then(() => begun++);

@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../platform/index.ts';
-import { APPLICATION_LIMITS } from './time-limits.ts';
 import { TurnBudget } from './turn-budget.ts';
 
 /** Spends the time of equal reads for as long as they may run, and returns their sum in ms. */
@@ -11,7 +10,7 @@ function burst(budget: TurnBudget, ms: number, sqlOf: (n: number) => string): nu
 }
 
 test.for([0.01, 0.3, 1, 6, 9])('reads of %d ms hold one turn for at most 30 ms', async (ms) => {
-  const budget = new TurnBudget(systemClock, APPLICATION_LIMITS);
+  const budget = new TurnBudget(systemClock);
   for (const sqlOf of [() => 'same', (n: number) => `text ${n}`]) {
     const heldMs = burst(budget, ms, sqlOf);
     expect(heldMs).toBeGreaterThan(10);
@@ -21,26 +20,26 @@ test.for([0.01, 0.3, 1, 6, 9])('reads of %d ms hold one turn for at most 30 ms',
 });
 
 test('searches go elsewhere while lookups stay', () => {
-  const budget = new TurnBudget(systemClock, APPLICATION_LIMITS);
+  const budget = new TurnBudget(systemClock);
   burst(budget, 2, () => 'search');
   expect([budget.place('search'), budget.place('lookup')]).toEqual(['elsewhere', 'here']);
 });
 
 test('lookups wait for the next turn, also if one has lost its CPU', () => {
-  const budget = new TurnBudget(systemClock, APPLICATION_LIMITS);
+  const budget = new TurnBudget(systemClock);
   budget.spend('lookup', 50, false);
   expect(budget.place('lookup')).toBe('next-turn');
 });
 
 test('a burst of queries that exceed their limit is not tried one by one', () => {
-  const budget = new TurnBudget(systemClock, APPLICATION_LIMITS);
+  const budget = new TurnBudget(systemClock);
   budget.spend('report', 10, true);
   budget.spend('report', 10, true);
   expect(budget.place('report')).toBe('elsewhere');
 });
 
 test('a transaction waits to begin only behind the quick reads of other transactions', async () => {
-  const budget = new TurnBudget(systemClock, APPLICATION_LIMITS);
+  const budget = new TurnBudget(systemClock);
   const admitsAfter = async (ms: number, isInTransaction: boolean): Promise<boolean> => {
     await budget.nextTurn;
     while (budget.place('read') === 'here') budget.spend('read', ms, false, isInTransaction);
@@ -52,7 +51,7 @@ test('a transaction waits to begin only behind the quick reads of other transact
 });
 
 test('a turn that has lost its CPU a few times lets only some transactions move', async () => {
-  const budget = new TurnBudget(systemClock, APPLICATION_LIMITS);
+  const budget = new TurnBudget(systemClock);
   for (let pauses = 0; pauses < 4; pauses++) budget.spend('lookup', 4, false, true);
   expect(budget.place('lookup')).toBe('elsewhere');
   let moves = 0;

@@ -99,7 +99,7 @@ export class ConsensusSnapshot implements Expiring {
     const meter = new RequestMeter();
     meter.arrivedAt = clock.now();
     meter.sentAt = meter.arrivedAt;
-    const answer = shortReads.withinTurn(work, () => snapshot.read(work));
+    const answer = shortReads.withinTurn(work, true, () => snapshot.read(work));
     if (answer === undefined) return false;
     const { rows, result } = answer.taken;
     const seen = logIndex(Math.max(index, answer.index));

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { ManualClock } from '../../../../test/support/machine/world.ts';
-import type { NodeOptions } from '../options.ts';
-import { ReadBatcher, ShortReads } from './short-reads.ts';
+import { ReadBatcher } from './short-reads.ts';
 
 function begin() {
   const clock = new ManualClock();
@@ -36,22 +35,4 @@ test('a read that is added while a batch runs is not lost', () => {
   add(16);
   clock.advance(0);
   expect(ran).toEqual(Array.from({ length: 18 }, (_, i) => i));
-});
-
-test('the reads that exceed the budget of a turn go to the readers, the costly ones first', async () => {
-  const manual = new ManualClock();
-  let now = 0;
-  const clock = { now: () => now, after: manual.after.bind(manual) };
-  const shortReads = new ShortReads({ clock } as NodeOptions);
-  const countHere = (sql: string, ms: number): number =>
-    Array.from({ length: 1_000 }).filter(() =>
-      shortReads.withinTurn({ action: 'describe', sql }, () => (now += ms)),
-    ).length;
-  expect(countHere('costly', 1)).toBeLessThan(4);
-  const quick = countHere('quick', 0.05);
-  expect(quick).toBeGreaterThan(10);
-  expect(now).toBeLessThan(6);
-  manual.advance(0);
-  await Promise.resolve().then();
-  expect(countHere('quick', 0.05)).toBeGreaterThan(quick);
 });

@@ -1,0 +1,99 @@
+import { type Clock, setNewest } from '../base/index.ts';
+
+/**
+ * For how long the reads of clients on sockets may hold the consensus thread, whose heartbeats and commits wait for them
+ * (M8). The first four are as in `APPLICATION_LIMITS`.
+ */
+export const CONSENSUS_LIMITS = {
+  readMs: 1.5,
+  readOperations: 20_000,
+  pauseMs: 0.8,
+  readTransactionMs: 100,
+  /** A single read that takes less than this always stays: passing it on would cost this thread about as much. */
+  quickReadMs: 0.06,
+  /** The time for all other reads of one turn of the event loop. */
+  turnMs: 4,
+  /** A write needs several turns. So beside writes, this is the limit of one read, and under overload that of a turn. */
+  besideWritesMs: 0.4,
+  /** The node counts as writing for this long after each log entry, which also helps the next write on its arrival. */
+  writingMs: 200,
+  /** The node is overloaded with reads if each reader thread has this many. */
+  overloadRequests: 8,
+  /** After a refusal, read-only transactions begin on a reader for this long. Most would only move there anyway. */
+  afterRefusalMs: 5,
+} as const;
+
+/** Maximum number of SQL texts whose time is remembered. */
+const STATEMENTS_MAX = 1_024;
+/** Each refusal lowers a statement's time by this factor, so that it is measured again in the end. */
+const DECAY = 0.995;
+
+/** What else a node has to do. */
+export interface NodeLoad {
+  /** Returns the end of its log. */
+  lastIndex(): number;
+  /** Returns the number of requests at its least busy reader thread. */
+  readerRequests(): number;
+}
+
+/** Decides which reads the consensus thread has time for. The reader threads get the others. */
+export class ConsensusBudget {
+  readonly #clock: Pick<Clock, 'now' | 'after'>;
+  readonly #load: NodeLoad;
+  /** How long each SQL text is expected to take. */
+  readonly #expected = new Map<string, { ms: number }>();
+  #spentMs = 0;
+  #refusedAt = Number.NEGATIVE_INFINITY;
+  #seenIndex = 0;
+  #writesUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(clock: Pick<Clock, 'now' | 'after'>, load: NodeLoad) {
+    this.#clock = clock;
+    this.#load = load;
+  }
+
+  get admitsTransaction(): boolean {
+    return this.#clock.now() - this.#refusedAt >= CONSENSUS_LIMITS.afterRefusalMs;
+  }
+
+  /** Calls `read` and returns its result, or returns `'refused'` if this turn has no time left for it. */
+  run<T>(sql: string, isInTransaction: boolean, read: () => T): T | 'refused' {
+    const beganAt = this.#clock.now();
+    const known = this.#expected.get(sql);
+    const isFree =
+      !isInTransaction && known !== undefined && known.ms <= CONSENSUS_LIMITS.quickReadMs;
+    if (!isFree && !this.#hasTimeFor(known?.ms ?? 0, beganAt)) {
+      if (known !== undefined) known.ms *= DECAY;
+      this.#refusedAt = beganAt;
+      return 'refused';
+    }
+    const result = read();
+    const ms = this.#clock.now() - beganAt;
+    // One slow run says little, since the thread may have lost its CPU. The first run also compiles the statement.
+    const believedMs = Math.min(ms, 2 * Math.max(known?.ms ?? 0, CONSENSUS_LIMITS.quickReadMs / 4));
+    if (known === undefined) setNewest(this.#expected, sql, { ms: believedMs }, STATEMENTS_MAX);
+    else known.ms = believedMs;
+    if (!isFree) this.#spend(Math.min(ms, CONSENSUS_LIMITS.readMs));
+    return result;
+  }
+
+  #hasTimeFor(ms: number, now: number): boolean {
+    const { turnMs, besideWritesMs, writingMs, overloadRequests } = CONSENSUS_LIMITS;
+    const index = this.#load.lastIndex();
+    if (index !== this.#seenIndex) this.#writesUntil = now + writingMs;
+    this.#seenIndex = index;
+    const isTight =
+      now < this.#writesUntil &&
+      (ms > besideWritesMs || this.#load.readerRequests() >= overloadRequests);
+    return this.#spentMs + ms <= (isTight ? besideWritesMs : turnMs);
+  }
+
+  #spend(ms: number): void {
+    if (this.#spentMs === 0 && ms > 0) this.#clock.after(0, this.#renew);
+    this.#spentMs += ms;
+  }
+
+  readonly #renew = (): void => {
+    this.#spentMs = 0;
+  };
+}
