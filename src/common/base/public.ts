@@ -1,4 +1,5 @@
 // The part of this folder that belongs to the package's public API.
+export type { DefectCounts } from './errors/defect-threads.ts';
 export {
   type Outcome,
   QuorateError,
@@ -16,7 +17,6 @@ export type {
   ArchiveEnd,
   ArchiveReport,
   BackupReport,
-  DefectCounts,
   HealthEvidence,
   LockReason,
   LogIndex,

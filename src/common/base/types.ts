@@ -185,6 +185,3 @@ export interface TableName {
   readonly database: string;
   readonly table: string;
 }
-
-/** Number of defects that the node has survived by replacing an instance of SQLite, by the thread that has met them. */
-export type DefectCounts = Readonly<Record<'sql' | 'reader' | 'consensus' | 'application', number>>;

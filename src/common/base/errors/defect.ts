@@ -1,12 +1,9 @@
-import type { DefectCounts } from '../types.ts';
 import { isError } from '../value-kinds.ts';
 import { messageOf } from './caught.ts';
+import type { DefectThread } from './defect-threads.ts';
 import { QuorateError } from './error.ts';
 import { failure, type RequestFailure } from './request-failure.ts';
 import { SQLITE } from './result-codes.ts';
-
-/** A kind of thread that runs SQL. */
-export type DefectThread = keyof DefectCounts;
 
 /** An exception after which a thread has replaced its instance of SQLite. */
 export interface Defect {

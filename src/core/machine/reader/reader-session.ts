@@ -1,13 +1,19 @@
-import { failure, type Limits, SQLITE } from '../../../common/base/index.ts';
+import { failure, type Limits, logIndex, SQLITE } from '../../../common/base/index.ts';
 import type { Draft } from '../fork/drafts.ts';
-import type { RequestFailure, SessionState, Submit } from '../messages.ts';
+import type { Observed, RequestFailure, SessionState, Submit } from '../messages.ts';
 import type { Expiry } from '../statement/expiry.ts';
-import { IDLE_LIMIT, TOO_LONG } from '../statement/failure.ts';
+import { IDLE_LIMIT, INTERRUPTED, TOO_LONG, TRANSACTION_TOO_LONG } from '../statement/failure.ts';
 import type { SqlJob } from '../statement/sql-job.ts';
 import { SqlSession } from '../statement/sql-session.ts';
 import type { PooledConnection } from './pool.ts';
 
 export const CANCELLED = rolledBack('TX_ABORTED', 'it was cancelled by an operator', SQLITE.ABORT);
+
+/** Failure of a query that its transaction's time limit interrupted. A separate timer aborts the transaction. */
+export const OUT_OF_TIME: RequestFailure = {
+  ...INTERRUPTED,
+  message: TRANSACTION_TOO_LONG.message,
+};
 
 /** A client session that is served by a reader, and so can only run queries. */
 export class ReaderSession extends SqlSession {
@@ -23,6 +29,14 @@ export class ReaderSession extends SqlSession {
       aborted: this.aborted !== undefined,
       ownConnection: false,
     };
+  }
+
+  /** The version that it has pinned, perhaps by a statement that failed, or else the newest one. */
+  get observed(): Observed {
+    const { base, pooled } = this;
+    if (base !== undefined) return base;
+    const version = pooled?.connection.pin?.version ?? pooled?.store.published;
+    return { kind: 'published', index: logIndex(version?.index ?? 0) };
   }
 
   /** Starts a transaction. `aborting` creates a timer that aborts it with the given failure. */
