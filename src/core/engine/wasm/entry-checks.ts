@@ -35,12 +35,12 @@ const ENTRY_CHECK = Uint8Array.from(
   ].flat(),
 );
 
-/** Reads the numbers and the items of known size that make up a WebAssembly module. */
+/** Reads the numbers in a WebAssembly module. */
 class ModuleReader {
   readonly #bytes: Buffer;
   offset: number;
 
-  constructor(bytes: Buffer, offset = 0) {
+  constructor(bytes: Buffer, offset: number) {
     this.#bytes = bytes;
     this.offset = offset;
   }
@@ -50,35 +50,49 @@ class ModuleReader {
     return byte < 128 ? byte : byte - 128 + 128 * this.unsigned();
   }
 
-  sized(): Buffer {
+  /** Reads the size of an item, and returns where the item ends. */
+  end(): number {
     const size = this.unsigned();
-    this.offset += size;
-    return this.#bytes.subarray(this.offset - size, this.offset);
+    return this.offset + size;
   }
 }
 
-/** Returns a copy of SQLite's module with the checks. */
+/** Returns a copy of SQLite's module with the checks. Each process waits for this, so it makes few objects. */
 export function withEntryChecks(module: Buffer): Buffer<ArrayBuffer> {
-  const sections = new ModuleReader(module, HEADER_BYTES);
-  while (sections.unsigned() !== CODE_SECTION) sections.sized();
-  const before = module.subarray(0, sections.offset);
-  const bodies = new ModuleReader(sections.sized());
-  const count = bodies.unsigned();
-  const code = Array.from({ length: count }, () => withSize(withCheck(bodies.sized())));
-  const section = withSize([Uint8Array.from(wasm.unsigned(count)), ...code.flat()]);
-  return Buffer.concat([before, ...section, module.subarray(sections.offset)]);
-}
-
-/** The bytes of the instruction may also occur inside others. That only gives a function a check which it does not need. */
-function withCheck(body: Buffer): readonly Uint8Array[] {
-  if (!body.includes(STACK_POINTER)) return [body];
-  const locals = new ModuleReader(body);
-  // Each group of local variables has a count and a type.
-  for (let left = 2 * locals.unsigned(); left > 0; left--) locals.unsigned();
-  return [body.subarray(0, locals.offset), ENTRY_CHECK, body.subarray(locals.offset)];
-}
-
-function withSize(parts: readonly Uint8Array[]): readonly Uint8Array[] {
-  const size = parts.reduce((sum, { length }) => sum + length, 0);
-  return [Uint8Array.from(wasm.unsigned(size)), ...parts];
+  const reader = new ModuleReader(module, HEADER_BYTES);
+  while (reader.unsigned() !== CODE_SECTION) reader.offset = reader.end();
+  const before = module.subarray(0, reader.offset);
+  const after = module.subarray(reader.end());
+  const count = reader.unsigned();
+  // A check can add a byte to the size of its function.
+  const code = new Uint8Array(module.length + count * (ENTRY_CHECK.length + 1));
+  let length = 0;
+  const add = (bytes: ArrayLike<number>): void => {
+    code.set(bytes, length);
+    length += bytes.length;
+  };
+  add(wasm.unsigned(count));
+  /** The module is copied up to here. */
+  let copied = reader.offset;
+  let nextUse = 0;
+  for (let left = count; left > 0; left--) {
+    const sizeAt = reader.offset;
+    const end = reader.end();
+    const start = reader.offset;
+    // The bytes of the instruction may also occur inside others. That only gives a function a check which it does not need.
+    if (nextUse >= 0 && nextUse < start) nextUse = module.indexOf(STACK_POINTER, start);
+    if (nextUse >= 0 && nextUse + STACK_POINTER.length <= end) {
+      // Each group of local variables has a count and a type.
+      for (let numbers = 2 * reader.unsigned(); numbers > 0; numbers--) reader.unsigned();
+      add(module.subarray(copied, sizeAt));
+      add(wasm.unsigned(end - start + ENTRY_CHECK.length));
+      add(module.subarray(start, reader.offset));
+      add(ENTRY_CHECK);
+      copied = reader.offset;
+    }
+    reader.offset = end;
+  }
+  add(module.subarray(copied, reader.offset));
+  const size = Uint8Array.from(wasm.unsigned(length));
+  return Buffer.concat([before, size, code.subarray(0, length), after]);
 }
