@@ -89,6 +89,18 @@ export const reads = [
     fallback: [confirmed, 'reads that begin together do not share the question of earlier ones'],
   },
   {
+    name: 'reads-transaction-moves-without-its-version',
+    rule: 'M36',
+    patches: [
+      [
+        'core/node/requests/consensus-snapshot.ts',
+        'snapshot.leave() ?? 0',
+        '0 * (snapshot.leave() ?? 0)',
+      ],
+    ],
+    directed: ['test/paths/read-transactions.test.ts', 'the snapshot outlasts a move for an error'],
+  },
+  {
     name: 'reads-replica-ignores-the-follower',
     rule: 'M38',
     profiles: deposing,
