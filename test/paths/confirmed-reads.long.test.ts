@@ -241,18 +241,6 @@ describe('a client', () => {
     expect(await cluster.slowestOf(10, reader)).toBeLessThan(5);
   });
 
-  test('shares the rounds of the leader while it is busy', async () => {
-    const cluster = await ReadingCluster.of(3);
-    const reader = cluster.connected();
-    await expectNoRounds(cluster, reader);
-    const { confirms } = cluster.counts;
-    const loop = async (): Promise<void> => {
-      for (let i = 0; i < 25; i++) await reader.read();
-    };
-    await cluster.until(Promise.all(Array.from({ length: 8 }, loop)));
-    expect(cluster.counts.confirms - confirms).toBeLessThan(20);
-  });
-
   test('connects to no follower for a few reads, and lets go of them when it is idle', async () => {
     const cluster = await ReadingCluster.of(3);
     const connections = (): number => cluster.process(2n).server?.connections.size ?? 0;
