@@ -45,7 +45,7 @@ export interface Cluster {
   ): Promise<{ readonly failureDomain: number; readonly weight: number }>;
   /** Returns the state of the node at this address. Not supported by nodes that run C dqlite. */
   status(address: string, options?: CallOptions): Promise<NodeStatusReport>;
-  /** Lists who holds each write lock, who waits for it, and which queries have run for a second or more. */
+  /** Lists who holds each write lock, who waits for it, and which queries and read-only transactions have run for a second or more. */
   activity(options?: CallOptions): Promise<ClusterActivity>;
   /**
    * Rolls back the transaction, or interrupts the statement, that `activity` lists under this id. Returns false if it

@@ -7,7 +7,10 @@ import type { SqlJob } from '../statement/sql-job.ts';
 import { SqlSession } from '../statement/sql-session.ts';
 import type { PooledConnection } from './pool.ts';
 
-export const CANCELLED = rolledBack('TX_ABORTED', 'it was cancelled by an operator', SQLITE.ABORT);
+export const CANCELLED: RequestFailure = {
+  ...rolledBack('TX_ABORTED', 'it was cancelled by an operator', SQLITE.ABORT),
+  extendedCode: 'SQLITE_INTERRUPT',
+};
 
 /** Failure of a query that its transaction's time limit interrupted. A separate timer aborts the transaction. */
 export const OUT_OF_TIME: RequestFailure = {

@@ -293,7 +293,9 @@ describe('reader', () => {
     for (const sql of ['select 1', 'rollback to s', 'release s', 'select 1']) {
       expect(reader.code(reader.statement(sql, READ_ONLY))).toBe('TRANSACTION_TOO_LONG');
     }
-    expect(reader.code(reader.statement('rollback', READ_ONLY))).toBe('done');
+    // A client expects one result for each statement.
+    const rollback = reader.answers.get(reader.statement('rollback', READ_ONLY))?.at(-1)?.end;
+    expect(rollback).toMatchObject({ kind: 'done', results: [{ rowsAffected: 0 }] });
     expect(reader.rows('select 1', READ_ONLY)).toEqual([[1]]);
   });
 
