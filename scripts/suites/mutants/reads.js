@@ -98,7 +98,7 @@ export const reads = [
         '0 * (snapshot.leave() ?? 0)',
       ],
     ],
-    directed: ['test/paths/read-transactions.test.ts', 'the snapshot outlasts a move for an error'],
+    directed: ['test/paths/read-transactions.test.ts', 'the snapshot outlasts a move for'],
   },
   {
     name: 'reads-replica-ignores-the-follower',

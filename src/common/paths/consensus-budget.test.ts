@@ -40,6 +40,12 @@ test('a quick read stays after its thread has lost the CPU once', () => {
   expect(turn('quick', 0.02, 1_000)).toBe(1_000);
 });
 
+test('a statement that is quick only with some parameters cannot fill a turn', () => {
+  const { world, budget } = begin();
+  for (let i = 0; i < 1_000; i++) budget.run('skewed', false, () => (world.now += i % 2 || 0.01));
+  expect(world.now).toBeLessThan(10);
+});
+
 test('while the log grows, no read begins that would hold up a write', () => {
   const { world, turn } = begin();
   turn('costly', 0.9);

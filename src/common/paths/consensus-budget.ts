@@ -9,7 +9,7 @@ export const CONSENSUS_LIMITS = {
   readOperations: 20_000,
   pauseMs: 0.8,
   readTransactionMs: 100,
-  /** A single read that takes less than this always stays: passing it on would cost this thread about as much. */
+  /** A single read that takes less than this does not count: passing it on would cost this thread about as much. */
   quickReadMs: 0.06,
   /** The time for all other reads of one turn of the event loop. */
   turnMs: 4,
@@ -60,9 +60,13 @@ export class ConsensusBudget {
   run<T>(sql: string, isInTransaction: boolean, read: () => T): T | 'refused' {
     const beganAt = this.#clock.now();
     const known = this.#expected.get(sql);
-    const isFree =
-      !isInTransaction && known !== undefined && known.ms <= CONSENSUS_LIMITS.quickReadMs;
-    if (!isFree && !this.#hasTimeFor(known?.ms ?? 0, beganAt)) {
+    const { quickReadMs, readMs, turnMs } = CONSENSUS_LIMITS;
+    const isQuick = !isInTransaction && known !== undefined && known.ms <= quickReadMs;
+    // A statement that is quick with most parameters may be slow with others, so even these have a limit.
+    const isAdmitted = isQuick
+      ? this.#spentMs <= 2 * turnMs
+      : this.#hasTimeFor(known?.ms ?? 0, beganAt);
+    if (!isAdmitted) {
       if (known !== undefined) known.ms *= DECAY;
       this.#refusedAt = beganAt;
       return 'refused';
@@ -70,10 +74,10 @@ export class ConsensusBudget {
     const result = read();
     const ms = this.#clock.now() - beganAt;
     // One slow run says little, since the thread may have lost its CPU. The first run also compiles the statement.
-    const believedMs = Math.min(ms, 2 * Math.max(known?.ms ?? 0, CONSENSUS_LIMITS.quickReadMs / 4));
+    const believedMs = Math.min(ms, 2 * Math.max(known?.ms ?? 0, quickReadMs / 4));
     if (known === undefined) setNewest(this.#expected, sql, { ms: believedMs }, STATEMENTS_MAX);
     else known.ms = believedMs;
-    if (!isFree) this.#spend(Math.min(ms, CONSENSUS_LIMITS.readMs));
+    if (!isQuick || ms > quickReadMs) this.#spend(Math.min(ms, readMs));
     return result;
   }
 

@@ -4,7 +4,13 @@ import { classify } from '../../../common/sql/index.ts';
 import { NO_RESULT } from '../../../common/wire/index.ts';
 import type { EncodingSnapshot, SessionState } from '../../machine/index.ts';
 import type { Trail } from '../activity/trail.ts';
-import type { AnswerSink, NodeRequest, RunningRequest } from '../contract.ts';
+import type {
+  AnswerSink,
+  NodeRequest,
+  RequestFailure,
+  RequestResult,
+  RunningRequest,
+} from '../contract.ts';
 import type { RequestContext } from './request-context.ts';
 import { RequestMeter } from './request-meter.ts';
 import { FRESH, READING } from './routing.ts';
@@ -14,9 +20,11 @@ interface ReadingSession {
   /** True if it is read-only, has no transaction, and has no request behind the current one. */
   readonly mayBeginSnapshot: boolean;
   readonly trail: Trail | undefined;
+  readonly state: SessionState;
   snapshot: ConsensusSnapshot | undefined;
   moved(state: SessionState, isSame: boolean): void;
   submit(request: NodeRequest, sink: AnswerSink): RunningRequest;
+  lose(failure: RequestFailure): void;
 }
 
 /** Whether a request is a plain BEGIN of a read-only transaction, which the consensus thread may run itself. */
@@ -116,7 +124,7 @@ export class ConsensusSnapshot implements Expiring {
     this.#move();
   }
 
-  /** The version stays pinned until the reader has answered. If it fails, it refuses the rest of the transaction (M12). */
+  /** The version stays pinned until the reader has answered. */
   #move(): void {
     const { begin, snapshot } = this.#begun;
     this.#isMoving = true;
@@ -124,8 +132,15 @@ export class ConsensusSnapshot implements Expiring {
     const minimumIndex = logIndex(snapshot.leave() ?? 0);
     this.#session.submit(
       { ...begin, minimumIndex, continuesSnapshot: true, timeoutMs: 0 },
-      { rows: () => undefined, end: () => this.end() },
+      { rows: () => undefined, end: (result) => this.#moved(result) },
     );
+  }
+
+  /** After a failure, nothing may run outside of the transaction (M12). A reader sees to that, unless it could not start. */
+  #moved(result: RequestResult): void {
+    this.end();
+    if (result.kind === 'failed' && !this.#session.state.aborted)
+      this.#session.lose(result.failure);
   }
 
   /** Releases the version, and leaves the session. */

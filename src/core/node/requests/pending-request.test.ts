@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { packed } from '../../../../test/support/batches.ts';
 import { ManualClock } from '../../../../test/support/machine/world.ts';
 import { request } from '../../../../test/support/node/cluster.ts';
-import { logIndex, type Term } from '../../../common/base/index.ts';
+import { failure, logIndex, type Term } from '../../../common/base/index.ts';
 import { NodeRecorder } from '../../../common/metrics/index.ts';
 import type {
   SessionMessage,
@@ -21,6 +21,7 @@ import { SealTracker } from './seal-tracker.ts';
 const WRITE = 'insert into t values(1)';
 
 const NO_FORKS = { read: () => undefined, write: () => undefined };
+const DECLINING_SNAPSHOT = { read: () => undefined, leave: () => 1, end: () => undefined };
 
 /** A request router; the test plays its threads. */
 class RouterFixture {
@@ -51,7 +52,11 @@ class RouterFixture {
         readers: [port],
         directory: { find: () => undefined },
         shortReader: hasShortReader
-          ? { answer: () => this.#readNow(), mayBegin: () => true }
+          ? {
+              answer: () => this.#readNow(),
+              mayBegin: () => true,
+              encodingSnapshot: () => DECLINING_SNAPSHOT,
+            }
           : undefined,
         // Declines all transactions.
         forks: hasShortReader ? NO_FORKS : undefined,
@@ -549,3 +554,20 @@ test.each(['TIMEOUT', 'WRITE_QUEUE_TIMEOUT', 'SQLITE_INTERRUPT'])(
     });
   },
 );
+
+test('if no reader can start for a read-only transaction that moves, its queries fail (M12)', () => {
+  const fixture = new RouterFixture(true);
+  const limits = { transactionIdleMs: 0, transactionTotalMs: 0 };
+  const session = fixture.router.openSession({ readOnly: true, ...limits });
+  const results: RequestResult[] = [];
+  const sink = { rows: () => undefined, end: (result: RequestResult) => void results.push(result) };
+  session.submit(request('begin', { consistency: 'local' }), sink);
+  session.submit(request('select 1', { consistency: 'local' }), sink);
+  const failed = failure('OVERLOADED', 'no thread');
+  fixture.answer({
+    observed: { kind: 'published', index: logIndex(0) },
+    end: { kind: 'failed', failure: failed, results: [] },
+  });
+  expect(results).toMatchObject([{ kind: 'done' }, { failure: { code: 'OVERLOADED' } }]);
+  expect(fixture.posted).toMatchObject([{ work: { sql: 'begin' }, begun: 1 }]);
+});
