@@ -75,3 +75,13 @@ test('after a refusal, transactions begin on a reader for a moment', () => {
   world.now += 5;
   expect(budget.admitsTransaction).toBe(true);
 });
+
+test('transactions begin on a reader while the log grows under an overload of reads', () => {
+  const { world, budget } = begin();
+  world.readerRequests = 8;
+  expect(budget.admitsTransaction).toBe(true);
+  world.lastIndex++;
+  expect(budget.admitsTransaction).toBe(false);
+  world.readerRequests = 7;
+  expect(budget.admitsTransaction).toBe(true);
+});

@@ -52,8 +52,11 @@ export class ConsensusBudget {
     this.#load = load;
   }
 
+  /** While writes wait beside an overload, a transaction would soon move to a reader, which costs more than beginning there. */
   get admitsTransaction(): boolean {
-    return this.#clock.now() - this.#refusedAt >= CONSENSUS_LIMITS.afterRefusalMs;
+    const now = this.#clock.now();
+    if (now - this.#refusedAt < CONSENSUS_LIMITS.afterRefusalMs) return false;
+    return !(this.#isWriting(now) && this.#isOverloaded());
   }
 
   /** Calls `read` and returns its result, or returns `'refused'` if this turn has no time left for it. */
@@ -82,14 +85,20 @@ export class ConsensusBudget {
   }
 
   #hasTimeFor(ms: number, now: number): boolean {
-    const { turnMs, besideWritesMs, writingMs, overloadRequests } = CONSENSUS_LIMITS;
-    const index = this.#load.lastIndex();
-    if (index !== this.#seenIndex) this.#writesUntil = now + writingMs;
-    this.#seenIndex = index;
-    const isTight =
-      now < this.#writesUntil &&
-      (ms > besideWritesMs || this.#load.readerRequests() >= overloadRequests);
+    const { turnMs, besideWritesMs } = CONSENSUS_LIMITS;
+    const isTight = this.#isWriting(now) && (ms > besideWritesMs || this.#isOverloaded());
     return this.#spentMs + ms <= (isTight ? besideWritesMs : turnMs);
+  }
+
+  #isWriting(now: number): boolean {
+    const index = this.#load.lastIndex();
+    if (index !== this.#seenIndex) this.#writesUntil = now + CONSENSUS_LIMITS.writingMs;
+    this.#seenIndex = index;
+    return now < this.#writesUntil;
+  }
+
+  #isOverloaded(): boolean {
+    return this.#load.readerRequests() >= CONSENSUS_LIMITS.overloadRequests;
   }
 
   #spend(ms: number): void {
