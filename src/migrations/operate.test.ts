@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { deepStatement } from '../../test/support/deep-statements.ts';
+import { longTest } from '../../test/support/long-test.ts';
 import { Copy, story, undeclared } from '../../test/support/migrations/copies.ts';
 import {
   asOperator,
@@ -42,7 +43,7 @@ test('an operator sees the state under every policy, and writes like every undec
     expect(await shell.query('select x from a')).toEqual([{ x: 1 }]);
   }));
 
-test('a migration that overflows the stack fails, and the status gives that reason (M40)', () =>
+longTest('a migration that overflows the stack fails, and the status gives that reason (M40)', () =>
   story(92, async (world) => {
     const { schema, query } = deepStatement('inlined sums', 150);
     const deep = sqlMigration('0001_deep', `${schema} INSERT INTO result ${query}`, {
@@ -57,24 +58,28 @@ test('a migration that overflows the stack fails, and the status gives that reas
     });
     const status = await schemaStatus(world.client('operator').database('app'));
     expect(JSON.stringify(status)).toEqual(reason);
-  }));
+  }),
+);
 
-test("a migration loses no attempt when another database's statement overflows the stack (M40)", () =>
-  story(93, async (world) => {
-    const { schema, query } = deepStatement('inlined sums', 150);
-    const other = undeclared(world, 'other');
-    await other.executeMultiple(schema);
-    let runs = 0;
-    const innocent = codeMigration('0001_a', {
-      revision: 1,
-      kind: 'expand',
-      run: async (tx) => {
-        await tx.execute('CREATE TABLE a (x)');
-        if (++runs > 5) return;
-        const overflow = other.execute(`INSERT INTO result ${query}`);
-        await expect(overflow).rejects.toMatchObject({ code: 'STATEMENT_TOO_DEEP' });
-      },
-    });
-    await new Copy(world, 'a', defineMigrations({ entries: [innocent] })).schema.ready();
-    expect(runs).toBe(6);
-  }));
+longTest(
+  "a migration loses no attempt when another database's statement overflows the stack (M40)",
+  () =>
+    story(93, async (world) => {
+      const { schema, query } = deepStatement('inlined sums', 150);
+      const other = undeclared(world, 'other');
+      await other.executeMultiple(schema);
+      let runs = 0;
+      const innocent = codeMigration('0001_a', {
+        revision: 1,
+        kind: 'expand',
+        run: async (tx) => {
+          await tx.execute('CREATE TABLE a (x)');
+          if (++runs > 5) return;
+          const overflow = other.execute(`INSERT INTO result ${query}`);
+          await expect(overflow).rejects.toMatchObject({ code: 'STATEMENT_TOO_DEEP' });
+        },
+      });
+      await new Copy(world, 'a', defineMigrations({ entries: [innocent] })).schema.ready();
+      expect(runs).toBe(6);
+    }),
+);
