@@ -106,7 +106,7 @@ function suits(path: FastPath, work: PathWork, situation: Situation): boolean {
 
 /** Whether a fast path runs statements of this kind. */
 function takes(path: FastPath, statement: Classification, situation: Situation): boolean {
-  const { kind, control, isDml } = statement;
+  const { kind, isDml } = statement;
   switch (path) {
     case 'application-read':
     case 'consensus-read':
@@ -118,8 +118,7 @@ function takes(path: FastPath, statement: Classification, situation: Situation):
         if (isDml || isPlainQuery(statement)) return true;
         return path === 'application-transaction' && savepointOf(statement) !== undefined;
       }
-      if (situation !== 'leader' || kind !== 'begin') return false;
-      if (control?.isAlone !== true || control.name !== undefined) return false;
+      if (situation !== 'leader' || !isPlainBegin(statement)) return false;
       // Only the leader can let a transaction read first and ask for the write lock later.
       return path === 'consensus-transaction' || takesWriteLock(statement);
   }
@@ -135,6 +134,11 @@ export function isPlainQuery({ kind, pragma }: Classification): boolean {
 export function savepointOf({ kind, control }: Classification): string | undefined {
   const hasName = kind === 'savepoint' || kind === 'release' || kind === 'rollback to';
   return hasName && control?.isAlone === true ? control.name : undefined;
+}
+
+/** Whether a text is nothing but a BEGIN without a name. */
+export function isPlainBegin({ kind, control }: Classification): boolean {
+  return kind === 'begin' && control?.isAlone === true && control.name === undefined;
 }
 
 /** Whether a statement is a BEGIN that takes the write lock. BEGIN CONCURRENT does so where it begins no draft. */

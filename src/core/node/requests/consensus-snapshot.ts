@@ -1,5 +1,10 @@
 import { type Expiring, type LogIndex, logIndex, must } from '../../../common/base/index.ts';
-import { CONSENSUS_LIMITS, plainEnd, takesWriteLock } from '../../../common/paths/index.ts';
+import {
+  CONSENSUS_LIMITS,
+  isPlainBegin,
+  plainEnd,
+  takesWriteLock,
+} from '../../../common/paths/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import { NO_RESULT } from '../../../common/wire/index.ts';
 import type { EncodingSnapshot, SessionState } from '../../machine/index.ts';
@@ -37,9 +42,7 @@ export function beginsSnapshot(
   if (format !== 'extension' || continuesSnapshot === true) return false;
   if (work.action !== 'statement' || work.parameters.values.length > 0) return false;
   const statement = classify(work.sql);
-  const { kind, control } = statement;
-  if (kind !== 'begin' || control?.isAlone !== true || control.name !== undefined) return false;
-  return !takesWriteLock(statement);
+  return isPlainBegin(statement) && !takesWriteLock(statement);
 }
 
 /** Call this once the BEGIN has met its consistency level at `index`. Returns false if a reader must run it after all. */

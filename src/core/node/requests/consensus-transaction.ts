@@ -83,12 +83,13 @@ export function beginOnConsensusThread(
   pending: TransactionRequest,
 ): boolean {
   const { node, shortReads } = context;
-  const { work } = pending.request;
-  if (node.options.forks === undefined || session?.isFresh !== true) return false;
+  const { work, database, declaration } = pending.request;
+  const { forks } = node.options;
+  if (forks === undefined || session?.isFresh !== true) return false;
   if (work.action !== 'statement' || work.borrows === true) return false;
   if (!shortReads.takes('consensus-transaction', work, 'leader')) return false;
   if (!node.isLeader || !node.epochs.isActive || !context.hasHeardMajority()) return false;
-  if (!shortReads.mayBegin(pending.request)) return false;
+  if (!forks.mayBegin(database, declaration)) return false;
   new ConsensusTransaction(context, session).begin(pending, work.sql);
   return true;
 }

@@ -20,7 +20,7 @@ import { SealTracker } from './seal-tracker.ts';
 
 const WRITE = 'insert into t values(1)';
 
-const NO_FORKS = { read: () => undefined, write: () => undefined };
+const NO_FORKS = { mayBegin: () => true, read: () => undefined, write: () => undefined };
 const DECLINING_SNAPSHOT = { read: () => undefined, leave: () => 1, end: () => undefined };
 
 /** A request router; the test plays its threads. */
@@ -54,7 +54,6 @@ class RouterFixture {
         shortReader: hasShortReader
           ? {
               answer: () => this.#readNow(),
-              mayBegin: () => true,
               encodingSnapshot: () => DECLINING_SNAPSHOT,
             }
           : undefined,
