@@ -1,12 +1,13 @@
 // Checks documents: links inside the repository lead to existing files and headings, as do the pages that code and alert
-// rules name; the index lists every page; the manual names commits only where it compares releases; and no text names a
-// path of the machine on which it was written.
+// rules name; the index lists every page; the manual names commits only where it compares releases; no text names a
+// path of the machine on which it was written; and shell commands can be pasted into both bash and zsh.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { INDEX, SECTIONS } from '../../site/.vitepress/pages.js';
 import { slug } from '../docs/slug.js';
+import { shellProblems } from './shell-blocks.js';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
 const SKIPPED = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.tmp']);
@@ -68,6 +69,7 @@ for (const name of files('.', DOCUMENT)) {
     if (/^[a-z]+:/.test(link)) continue;
     checkTarget(name, link === '' ? name : posix.join(posix.dirname(name), link), anchor);
   }
+  for (const problem of shellProblems(text)) errors.push(`${name}: ${problem}`);
   const path = text.match(/(?:^|[\s`(])\/(?:work|root|home)\/\S*/);
   if (path) errors.push(`${name}: names ${path[0].trim()}`);
   const commit = isManual(name) && !WITH_COMMITS.has(name) && text.match(COMMIT);

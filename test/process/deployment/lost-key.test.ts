@@ -28,7 +28,7 @@ function commandsOf(heading: string, address: string): string {
 
 async function inShell(script: string): Promise<void> {
   const alias = shellCommand`quorate() { ${process.execPath} ${PROGRAM} "$@"; }`;
-  const shell = new Program(['sh', '-ec', `${alias}\n${script}`], { cwd: root, env: { TLS: '' } });
+  const shell = new Program(['bash', '-ec', `${alias}\n${script}`], { cwd: root });
   expect(await shell.finish(240_000)).toMatchObject({ code: 0 });
 }
 
@@ -42,9 +42,9 @@ test('the data and the tokens survive the loss of the key', async () => {
   await output('token', 'add', 'reports', 'shop');
   rmSync(oldKey);
 
-  await inShell(`${commandsOf('The key of a data directory', address)}echo $NAMES > names`);
+  await inShell(`${commandsOf('The key of a data directory', address)}declare -p NAMES > names`);
   await program.stop();
-  await inShell(`NAMES=$(cat names)\n${commandsOf('If too few nodes are running', address)}`);
+  await inShell(`. ./names\n${commandsOf('If too few nodes are running', address)}`);
 
   await startProgram(data, ['--key-file', newKey], address);
   expect(await output('shell', 'shop', 'select name from item')).toContain('lamp');

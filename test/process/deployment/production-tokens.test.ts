@@ -39,14 +39,14 @@ function start(beginning: string, cwd: string, edit = (line: string) => line): P
     .replaceAll('0.0.0.0', '127.0.0.1')
     .replace(/^quorate /m, `exec '${process.execPath}' '${PROGRAM}' `)
     .replace(/^(.*) node service.mjs/m, `exec env $1 '${process.execPath}' '${SERVICE}'`);
-  const program = new Program(['sh', '-ec', script], { cwd });
+  const program = new Program(['bash', '-ec', script], { cwd });
   programs.push(program);
   return program;
 }
 
 /** Creates a token with the page's command, and copies it to the application. */
 async function addToken(name: string): Promise<string> {
-  const added = await start(`quorate token add -s $ALL $TLS ${name} `, hosts).finish();
+  const added = await start(`quorate token add -s $ALL "\${TLS[@]}" ${name} `, hosts).finish();
   expect(added).toMatchObject({ code: 0 });
   fs.copyFileSync(join(hosts, 'notes.token'), join(application, 'notes.token'));
   return fs.readFileSync(join(hosts, 'notes.token'), 'utf8').trim();
@@ -89,7 +89,7 @@ beforeAll(async () => {
   const secrets = RECIPE.split('\n')
     .filter((line) => /^(openssl|cp) /.test(line))
     .join('\n');
-  await new Program(['sh', '-ec', secrets], { cwd: hosts }).finish();
+  await new Program(['bash', '-ec', secrets], { cwd: hosts }).finish();
   fs.writeFileSync(join(hosts, 'backup.env'), `QUORATE_BACKUP_TO=${join(root, 'backups')}\n`);
   fs.cpSync(pathOf('examples/production/drizzle'), join(application, 'drizzle'), {
     recursive: true,

@@ -24,7 +24,8 @@ const [PAGE] = fs
   .readFileSync(pathOf('docs/operate/production.md'), 'utf8')
   .split('## Separate nodes');
 const COMMANDS = PAGE.replaceAll('\\\n', '').split('\n');
-const CLUSTER = /^CLUSTER='(.*)'$/m.exec(PAGE)?.[1] ?? '';
+const CLUSTER = /^CLUSTER=\((.*)\)$/m.exec(PAGE)?.[1] ?? '';
+const CLUSTER_IN_COMMANDS = /"\$\{CLUSTER\[@]}"/;
 const UNIT = fs.readFileSync(join(EXAMPLE, 'notes.service'), 'utf8');
 const PATIENT = { timeout: 120_000, interval: 500 };
 const MEMORY_BYTES = 32 * 2 ** 20;
@@ -111,7 +112,7 @@ function run(beginning: string) {
   const [line] = COMMANDS.filter((each) => each.startsWith(beginning));
   const plain = line
     .replace(/ +#.*/, '')
-    .replace('$CLUSTER', CLUSTER)
+    .replace(CLUSTER_IN_COMMANDS, CLUSTER)
     .replace('$QUORATE_BACKUP_TO', backups);
   const words =
     hosts[0]
@@ -132,7 +133,7 @@ async function untilHealthy(): Promise<void> {
 async function deploymentLoop(host: Host): Promise<void> {
   const [line] = COMMANDS.filter((each) => each.startsWith('until '));
   const loop = host.local(
-    line.replace('$CLUSTER', CLUSTER).replace(':3000', `:${host.ports[3000]}`),
+    line.replace(CLUSTER_IN_COMMANDS, CLUSTER).replace(':3000', `:${host.ports[3000]}`),
   );
   const alias = `quorate() { '${process.execPath}' '${pathOf('bin/quorate.js')}' "$@"; }`;
   const env = { ...process.env, no_proxy: '127.0.0.1' };
@@ -226,7 +227,7 @@ test('a release with a migration is rolled out while clients write, with more da
   const bytes = written.reduce((sum, { text }) => sum + text.length, 0);
   expect(bytes).toBeGreaterThan(MEMORY_BYTES);
   addMigration('0001_author', 'ALTER TABLE `note` ADD `author` text;');
-  expect(await run('quorate migrate check $CLUSTER')).toMatchObject({ code: 0 });
+  expect(await run('quorate migrate check')).toMatchObject({ code: 0 });
   for (const host of hosts) {
     const [stopped] = await Promise.all([host.program.stop(), writeThree()]);
     expect(stopped.code).toBe(0);
@@ -236,7 +237,7 @@ test('a release with a migration is rolled out while clients write, with more da
     await expect.poll(() => host.pagesRead(), PATIENT).toBeGreaterThan(0);
   }
   await untilHealthy();
-  expect(await run('quorate migrate check $CLUSTER')).toMatchObject({
+  expect(await run('quorate migrate check')).toMatchObject({
     code: 0,
     stdout: expect.not.stringContaining('0001_author'),
   });
@@ -244,7 +245,7 @@ test('a release with a migration is rolled out while clients write, with more da
 
 test('a migration that breaks the old release is applied when the last host is restarted', async () => {
   addMigration('0002_no_author', 'ALTER TABLE `note` DROP COLUMN `author`;');
-  expect(await run('quorate migrate check $CLUSTER')).toMatchObject({ code: 3 });
+  expect(await run('quorate migrate check')).toMatchObject({ code: 3 });
   const deploy = async (host: Host): Promise<void> => {
     expect(await host.program.stop()).toMatchObject({ code: 0 });
     host.start();
@@ -265,7 +266,7 @@ test('a restore is rehearsed, and the cluster is restored after all disks are lo
   const archivedTo = async () =>
     Date.parse(/archived up to (\S+Z)/.exec(await status())?.[1] ?? '');
   await expect.poll(archivedTo, PATIENT).toBeGreaterThan(writtenAt);
-  expect(await run('quorate restore $CLUSTER')).toMatchObject({ code: 0 });
+  expect(await run('quorate restore')).toMatchObject({ code: 0 });
   expect((await run('quorate shell')).stdout).toMatch(new RegExp(`\\b${written.length}\\b`));
   expect(await run('quorate delete')).toMatchObject({ code: 0 });
   await Program.killAll();

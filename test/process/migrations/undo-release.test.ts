@@ -55,11 +55,11 @@ test.each([
         ADDRESS: `127.0.0.1:${await freePort()}`,
       });
     const ALL = hosts.map(({ ADDRESS }) => ADDRESS).join();
-    const shared = { ALL, TLS: '', LAYOUT: layout, BACKUPS: join(root, layout, 'backups') };
+    const shared = { ALL, LAYOUT: layout, BACKUPS: join(root, layout, 'backups') };
 
     const typed = (command: string, env: object = {}): Program => {
       const line = `exec "$0" "$1" ${command.replace('/mnt/backup/quorate', '$BACKUPS')}`;
-      return new Program(['sh', '-c', line, process.execPath, PROGRAM], {
+      return new Program(['bash', '-c', line, process.execPath, PROGRAM], {
         env: { ...shared, ...env },
       });
     };
