@@ -29,7 +29,7 @@ import { DATABASE, type Platform, streamOf, World } from './world/world.ts';
 /** After the faults stop, the cluster must serve within this simulated time. */
 const LIVENESS_MS = 30_000;
 /** Each step of a trial has a shorter limit of its own. */
-const TRIAL_MS = 300_000;
+const TRIAL_MS = 400_000;
 /** Clients write until the online migration is over, but not for longer than this or the duration of the faults. */
 const DEPLOYMENTS_MS = 60_000;
 /** The same for a migration that must end beside the writes. */

@@ -76,3 +76,11 @@ test('a spare that reached only the leader reports its broken link once it is a 
     /vanished-host.*split-followers.*3 of 3 voters are healthy\. The cluster CANNOT survive/s,
   );
 });
+
+test.each([0, 1])(
+  'a drain that waits for /available keeps the majority (%i stand-bys)',
+  async (standBys) => {
+    const trace = await run(9, { kind: 'drain', outage: 'hung-disk' }, { standBys, load: 'idle' });
+    expect(trace).toContain('returns with an empty disk');
+  },
+);

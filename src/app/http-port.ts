@@ -17,6 +17,8 @@ import { startingWork } from './start/starting-answer.ts';
 export interface ServedNode extends Pick<QuorateNode, 'address' | 'readiness'> {
   /** A separate client for HTTP requests, so that they do not count against the application's limit of open calls. */
   readonly client: Client;
+  /** See `MemberReadiness`. */
+  whyUnavailable(readiness: Readiness): Promise<string>;
 }
 
 /** Time limit of the readiness check, after which the node counts as too busy. Load balancers often wait 1 s. */
@@ -59,6 +61,7 @@ export class HttpPort {
       startingWork: (address) => startingWork(address, tls),
       pageFile: (name) => shippedFile(`../dashboard/page/${name}`),
       readiness: () => port.#readiness(),
+      whyUnavailable: () => port.#whyUnavailable(),
       measurements,
       names: [http.address, options.address, http.url ?? ''],
     });
@@ -84,6 +87,12 @@ export class HttpPort {
     const { value, isCurrent } = await this.#readinessRequest.latest();
     if (value !== undefined && isCurrent) return value;
     return notReady('the node is too busy to answer, or has stopped');
+  }
+
+  async #whyUnavailable(): Promise<string> {
+    const readiness = await this.#readiness();
+    if (readiness.state !== 'serving') return readiness.reason;
+    return readiness.unhealthy === undefined ? '' : await this.#node.whyUnavailable(readiness);
   }
 
   /**

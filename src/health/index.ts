@@ -15,6 +15,7 @@ export { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
 export { configuredByOf } from './replacement.ts';
 export type { ReplicaHealth } from './replicas.ts';
 export { resourceWarnings } from './resource-warnings.ts';
+export { roleReadiness } from './role-readiness.ts';
 export { foreignAddresses, splitBrainWarning } from './split-brain.ts';
 export {
   type ClusterReplies,

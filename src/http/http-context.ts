@@ -22,6 +22,8 @@ export interface NodeAccess {
   /** Asks another node, which is still starting up, for the progress of its startup tasks. */
   readonly startingWork: AskStarting;
   readonly readiness: () => Promise<Readiness>;
+  /** Returns why the instance fails `/available`; '' = it passes. */
+  readonly whyUnavailable: () => Promise<string>;
   /** Returns the node's measurements promptly, even if the node is busy. */
   readonly measurements: () => Promise<NodeMeasurements>;
 }

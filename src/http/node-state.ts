@@ -5,10 +5,13 @@ import type { Endpoint, Service } from './service.ts';
 
 /**
  * Status endpoints. `/healthz`: the process answers. `/readyz`: this instance may replace an older one; for rolling
- * deployments. `/serving`: it answers requests; for load balancers. Each returns the reason if the answer is no.
+ * deployments. `/serving`: it answers requests; for load balancers. `/available`: for Kubernetes, which has one probe
+ * for both. Each returns the reason if the answer is no.
  * `/quorate/measurements`: measurements as JSON. `/metrics`: the same for Prometheus.
  */
-export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measurements'>): Service {
+export function nodeStateService(
+  node: Pick<NodeAccess, 'readiness' | 'whyUnavailable' | 'measurements'>,
+): Service {
   const alive = healthCheck(async () => '');
   const endpoints: Readonly<Record<string, Endpoint>> = {
     '/healthz': alive,
@@ -16,6 +19,7 @@ export function nodeStateService(node: Pick<NodeAccess, 'readiness' | 'measureme
     '/health': alive,
     '/readyz': healthCheck(async () => whyNotReady(await node.readiness())),
     '/serving': healthCheck(async () => (await node.readiness()).reason),
+    '/available': healthCheck(node.whyUnavailable),
     '/quorate/measurements': {
       type: 'metrics',
       answer: async (exchange) => exchange.json(await node.measurements()),

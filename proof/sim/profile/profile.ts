@@ -7,7 +7,7 @@ import { drawWeights, FAULT_KINDS, type FaultKind, type FaultWeights } from './f
 import type { RelayPlan } from './relay-plan.ts';
 import type { ReplicaPlan } from './replica-plan.ts';
 import { drawSwarm, type Swarm } from './swarm.ts';
-import { drawTrial, type Pick, type Trial } from './trial.ts';
+import { drawDrain, drawTrial, type Pick, type Trial } from './trial.ts';
 
 /** Everything that one seed draws: mild and harsh runs, slow disks, long queues between threads. */
 export interface Profile {
@@ -129,6 +129,7 @@ export const PROFILE_NAMES = [
   'swarm',
   'spares',
   'defects',
+  'drains',
 ] as const;
 export type ProfileName = (typeof PROFILE_NAMES)[number];
 
@@ -421,8 +422,10 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
       };
     }
     case 'signals':
-    case 'spares': {
-      const trial = drawTrial(pick, name === 'spares' ? pick(1, 2) : 0);
+    case 'spares':
+    case 'drains': {
+      const spares = name === 'spares' ? pick(1, 2) : 0;
+      const trial = name === 'drains' ? drawDrain(pick) : drawTrial(pick, spares);
       const nodes = pick(3, 3, 5);
       // Full load on fast hosts would be too many writes to simulate.
       const latencyMs = trial.load === 'full' ? 10 : pick(0.05, 0.5, 10);

@@ -18,7 +18,8 @@ export type Delay = (typeof DELAYS)[number];
 export type Scenario =
   | { readonly kind: 'outages'; readonly outages: readonly Outage[] }
   | { readonly kind: 'delay'; readonly delay: Delay }
-  | { readonly kind: 'rolling-restart' };
+  | { readonly kind: 'rolling-restart' }
+  | { readonly kind: 'drain'; readonly outage: Outage };
 
 /** What a run of the profile `signals` does to its cluster. */
 export interface Trial {
@@ -50,4 +51,9 @@ export function drawTrial(pick: Pick, spares: number): Trial {
     managesRoles: spares > 0 || pick(true, true, false),
     load: pick('idle', 'idle', 'light', 'light', 'full'),
   };
+}
+
+export function drawDrain(pick: Pick): Trial {
+  const trial = drawTrial(pick, pick(0, 0, 0, 1));
+  return { ...trial, scenario: { kind: 'drain', outage: pick(...OUTAGES) }, managesRoles: true };
 }

@@ -7,7 +7,7 @@ import {
   withLeaderContacts,
 } from '../../../src/health/index.ts';
 import type { Pick, Trial } from '../profile/trial.ts';
-import type { SimulatedProcess } from '../world/process.ts';
+import type { SimulatedProcess, StartedNode } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 import { Instance } from './instance.ts';
 import { PROBED_DATABASE, PROBED_TABLE, WRITE } from './probes.ts';
@@ -18,31 +18,36 @@ export class Deployment {
   readonly random: Random;
   /** An application on another host, whose connections are older than the faults. */
   readonly remote: Database;
+  readonly trial: Trial;
   readonly #instances: Instance[] = [];
   readonly pick: Pick = (...choices) => choices[randomBelow(this.random, choices.length)];
 
-  constructor(world: World) {
+  constructor(world: World, trial: Trial) {
+    this.trial = trial;
     this.world = world;
     this.random = world.stream('deployment');
     this.remote = world.client('remote').database(PROBED_DATABASE);
   }
 
   /** Adds stand-bys, spares and applications to the voters that the world has formed. */
-  async start(trial: Trial): Promise<void> {
+  async start(): Promise<void> {
     const { fleet, churn } = this.world;
     for (const [i, address] of fleet.vacant().entries()) {
       const member = fleet.create(address);
       await member.start('wait');
-      await churn.join(member, i < trial.standBys ? 'stand-by' : 'spare');
+      await churn.join(member, i < this.trial.standBys ? 'stand-by' : 'spare');
     }
     await this.remote.execute(PROBED_TABLE);
     await this.remote.execute(WRITE);
     for (const member of fleet.processes) {
-      member.onStarted = (started) => {
-        this.#instances.push(new Instance(this.world, trial, member, started));
-      };
+      member.onStarted = (started) => this.runInstance(member, started);
       member.onStarted(must(member.started));
     }
+  }
+
+  /** Runs an application in the process of a node that has just started. */
+  runInstance(member: SimulatedProcess, started: StartedNode): void {
+    this.#instances.push(new Instance(this.world, this.trial, member, started));
   }
 
   get instances(): readonly Instance[] {

@@ -1,7 +1,7 @@
-import { RoleManager } from '../../../src/app/index.ts';
-import { type Client, createClient, type Database } from '../../../src/client/index.ts';
+import { MemberReadiness, RoleManager } from '../../../src/app/index.ts';
+import { createClient, type Database } from '../../../src/client/index.ts';
 import { type Readiness, whyNotReady } from '../../../src/common/base/index.ts';
-import { instanceReadiness, nodeReadiness, RELAY_PROBE_MS } from '../../../src/health/index.ts';
+import { nodeReadiness } from '../../../src/health/index.ts';
 import type { Trial } from '../profile/trial.ts';
 import { expectQuorateError } from '../workloads/index.ts';
 import type { SimulatedProcess, StartedNode } from '../world/process.ts';
@@ -18,7 +18,7 @@ export class Instance {
   readonly member: SimulatedProcess;
   readonly database: Database;
   readonly #started: StartedNode;
-  readonly #client: Client;
+  readonly #readiness: MemberReadiness;
   #isWriting: boolean;
 
   constructor(world: World, trial: Trial, member: SimulatedProcess, started: StartedNode) {
@@ -34,7 +34,7 @@ export class Instance {
     const servers = trial.spares > 0 && member === fleet.processes[0] ? [] : fleet.addresses;
     this.member = member;
     this.#started = started;
-    this.#client = createClient({
+    const client = createClient({
       usesRelays: profile.relays !== undefined,
       network,
       clock,
@@ -44,9 +44,13 @@ export class Instance {
       member: member.id,
       localServer: { address, dial: () => network.dial(address, DIAL_MS) },
     });
-    this.database = this.#client.database(PROBED_DATABASE);
+    this.database = client.database(PROBED_DATABASE);
+    this.#readiness = new MemberReadiness(client.cluster, clock);
     if (trial.managesRoles) {
       const roles = { voters: profile.nodes, standbys: trial.standBys };
+      // A longer status would change the recorded seeds of the other scenarios.
+      if (trial.scenario.kind === 'drain')
+        started.node.profile = { version: '', startedAt: 0, startFlags: [], wantedRoles: roles };
       new RoleManager(started, roles, false, servers).start();
     }
     this.#isWriting = trial.load !== 'idle';
@@ -59,11 +63,15 @@ export class Instance {
 
   /** Whether `/serving` passes, perhaps only thanks to a relay. */
   async isServing(): Promise<boolean> {
-    const probe = (): Promise<boolean> =>
-      this.#client.cluster.worksThroughRelay({ timeoutMs: RELAY_PROBE_MS });
-    const asked = instanceReadiness(this.#started.node.status(), probe);
+    const asked = this.#readiness.of(this.#started.node.status());
     const readiness = await Promise.race([asked, this.#started.clock.killed]);
     return readiness?.state === 'serving';
+  }
+
+  /** The answer of `/available`; '' = 200. */
+  async whyUnavailable(): Promise<string> {
+    const status = this.#started.node.status();
+    return this.#readiness.whyUnavailable(status, await this.#readiness.of(status));
   }
 
   /** The answer of `/serving` without a relay; '' = 200. */

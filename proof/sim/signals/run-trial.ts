@@ -4,6 +4,7 @@ import { beginDelay } from './delays.ts';
 import { demoteOne } from './demotion.ts';
 import { Deployment } from './deployment.ts';
 import { NOTICE_MS, Oracle } from './oracle.ts';
+import { drainInTurn } from './orchestrator.ts';
 import { beginOutage } from './outages.ts';
 import { restartInTurn } from './rolling-restart.ts';
 
@@ -16,10 +17,10 @@ const APART_MS = 8_000;
 
 /** Takes a formed cluster through a time without faults, one scenario, and its repair. Rejects with a Violation. */
 export async function runTrial(world: World, trial: Trial): Promise<void> {
-  const deployment = new Deployment(world);
+  const deployment = new Deployment(world, trial);
   const oracle = new Oracle(deployment);
   const { scenario } = trial;
-  await deployment.start(trial);
+  await deployment.start();
   await oracle.expectRecovery();
   if (trial.spares > 0) {
     await demoteOne(deployment);
@@ -29,6 +30,7 @@ export async function runTrial(world: World, trial: Trial): Promise<void> {
   await oracle.expectQuiet(QUIET_MS);
   if (scenario.kind === 'outages') await underOutages(deployment, oracle, scenario.outages);
   else if (scenario.kind === 'delay') await underDelay(deployment, oracle, scenario.delay);
+  else if (scenario.kind === 'drain') await drainInTurn(deployment, scenario.outage);
   else await restartInTurn(deployment, oracle);
   await deployment.repair();
   await oracle.expectRecovery();

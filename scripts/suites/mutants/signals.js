@@ -28,4 +28,22 @@ export const signals = [
     patches: [['core/node/local-data.ts', ' && this.applied.index >= this.#spareAt', '']],
     profiles: ['spares'],
   },
+  {
+    name: 'wiped-member-is-ready-while-it-copies',
+    rule: 'M31',
+    patches: [['app/members/member-readiness.ts', '|| !isVoteless)', '|| status.id > 0n)']],
+    profiles: ['drains'],
+  },
+  {
+    name: 'unhealthy-voter-counts-for-the-disruption-budget',
+    rule: 'M31',
+    patches: [
+      [
+        'app/members/member-readiness.ts',
+        ".some(isAvailable) ? unhealthy : ''",
+        ".some(isAvailable) ? '' : ''",
+      ],
+    ],
+    profiles: ['drains'],
+  },
 ];

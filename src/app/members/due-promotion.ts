@@ -1,5 +1,5 @@
 import type { Cluster, StatusReport } from '../../client/index.ts';
-import { codeOf } from '../../common/base/index.ts';
+import { codeOf, ignoreFailure, QuorateError } from '../../common/base/index.ts';
 import { pendingRoleProblem, wantedRolesOf } from '../../health/index.ts';
 
 /** A promotion takes about a second, unless the leader cannot reach the spare or has much data to send. */
@@ -24,12 +24,20 @@ export async function isPromotionDue(
   waitedMs: number,
 ): Promise<boolean> {
   if (own.memberRole !== 'spare' || waitedMs >= WAIT_MS) return false;
+  const leader = await askLeader(cluster).catch(ignoreFailure);
+  return leader === undefined || (leader !== 'dqlite' && hasRoleFor(leader, own));
+}
+
+/** Returns the leader's status, or 'dqlite' for a C dqlite leader, which has none. Rejects if no leader answers. */
+export async function askLeader(
+  cluster: Pick<Cluster, 'leader' | 'status'>,
+): Promise<StatusReport | 'dqlite'> {
   try {
     const leader = await cluster.leader(CALL);
-    if (leader === undefined) return true;
-    return hasRoleFor(await cluster.status(leader.address, CALL), own);
+    if (leader === undefined) throw new QuorateError('NOT_LEADER', 'no leader is known');
+    return await cluster.status(leader.address, CALL);
   } catch (error) {
-    // A C dqlite leader does not say whether it assigns roles.
-    return codeOf(error) !== 'NOT_SUPPORTED';
+    if (codeOf(error) === 'NOT_SUPPORTED') return 'dqlite';
+    throw error;
   }
 }

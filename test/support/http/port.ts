@@ -108,6 +108,7 @@ export class TestPort {
       logger: (level, message) => void place.port?.logged.push([level, message]),
       client: () => client,
       readiness: async () => SERVING,
+      whyUnavailable: async () => '',
       measurements: () => Promise.reject(new Error('nothing is measured')),
       names: [],
       pageFile: (name) => readFileSync(new URL(name, PAGE)),
