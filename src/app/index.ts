@@ -1,5 +1,7 @@
 export {
   directoryUser,
+  exitDespiteLookups,
+  isLookupRunning,
   makeTemporary,
   onStopSignal,
   systemClock,
@@ -26,6 +28,7 @@ export { type ColumnOrigin, columnOrigins, DEFINITIONS } from './in-process/colu
 export { HostedNode } from './in-process/hosted-node.ts';
 export { LeasedReader, type SharedReplica } from './in-process/leased-reader.ts';
 export { recordText } from './logging.ts';
+export { MemberReadiness } from './members/member-readiness.ts';
 export { RoleManager } from './members/role-manager.ts';
 export { DEFAULT_DIRECTORY, readNodeOptions } from './node-options/declarations.ts';
 export { flagsIn } from './node-options/flags.ts';
@@ -36,6 +39,7 @@ export { openConfiguredClient } from './open/configured-client.ts';
 export { startConfiguredNode, takeOverNode } from './open/configured-node.ts';
 export type { LogRecord, NodeOptions, QuorateNode, ReplicaOptions, S3Options } from './options.ts';
 export { READY_MS, startWatchingNode } from './running-node.ts';
+export { joinCluster } from './start/join.ts';
 export { startingWork } from './start/starting-answer.ts';
 export { startNode } from './start-node.ts';
 export {

@@ -1,7 +1,11 @@
-import process from 'node:process';
 import type { Database } from '../../client/public.ts';
 import { withResolvers } from '../../common/base/index.ts';
-import { onStopSignal, sleep, systemClock } from '../../common/platform/index.ts';
+import {
+  exitDespiteLookups,
+  onStopSignal,
+  sleep,
+  systemClock,
+} from '../../common/platform/index.ts';
 import type { QuorateNode } from '../options.ts';
 import { drainable } from './draining-server.ts';
 
@@ -47,6 +51,6 @@ export function shutDownOnSignal(
     // The node closes after the last response, since writes in progress could otherwise end with an unknown outcome.
     if (drain !== undefined) await Promise.race([drain(), sleep(systemClock, REQUESTS_MS)]);
     await ('query' in node ? node.close() : node.close({ handover: exitCode === 0 }));
-    process.exit(exitCode);
+    exitDespiteLookups(exitCode);
   });
 }

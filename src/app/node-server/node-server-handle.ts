@@ -16,7 +16,7 @@ import {
   tlsPlaceholders,
   withResolvers,
 } from '../../common/base/index.ts';
-import { PageFileReader, ThreadPort } from '../../common/platform/index.ts';
+import { abandonThread, PageFileReader, ThreadPort } from '../../common/platform/index.ts';
 import { type DirectoryMessage, SharedDirectory } from '../../core/machine/index.ts';
 import type { NodeEvent } from '../../core/node/index.ts';
 import { engineOptions, type SqliteSettings, startThread } from '../../host/index.ts';
@@ -165,6 +165,7 @@ class ConsensusThread {
   readonly #worker: Worker;
   readonly #logger: Logger;
   readonly #listener: (event: NodeEvent) => void;
+  readonly #onExit: () => void;
   readonly #calls = new IdTable<Resolvers<unknown>>();
   #ending = false;
   #isGone = false;
@@ -178,6 +179,7 @@ class ConsensusThread {
   ) {
     this.#logger = recordingLogger(log);
     this.#listener = listener;
+    this.#onExit = onExit;
     this.#worker = startThread('consensus-thread.js', {
       workerData: data,
       transferList: [...data.hostDirectories],
@@ -223,9 +225,11 @@ class ConsensusThread {
   async close(shutdown?: Shutdown): Promise<void> {
     const closed = this.call('close', shutdown);
     this.#ending = true;
-    await closed.catch(() => undefined);
+    const isLookingUp = await closed.catch(() => false);
     this.#isGone = true;
-    await this.#worker.terminate();
+    this.#onExit();
+    if (isLookingUp) abandonThread(this.#worker);
+    else await this.#worker.terminate();
   }
 
   /** Also waits for a `close` that the process has begun and not awaited. */

@@ -4,7 +4,9 @@ import {
   credentialSources,
   DEFAULT_DIRECTORY,
   directoryAddress,
+  exitDespiteLookups,
   flagsIn,
+  isLookupRunning,
   type LogRecord,
   lineSink,
   logFormatOf,
@@ -75,7 +77,10 @@ export const startCommand: Command = {
     'quorate start --dir data --address n1:9001 --peers n1:9001,n2:9001,n3:9001 --cert c.pem --key k.pem',
     'quorate start --replica --join n1:9001,n2:9001,n3:9001 --cert c.pem --key k.pem',
   ],
-  run: runStart,
+  run: async (input) => {
+    const code = await runStart(input);
+    return isLookupRunning() ? exitDespiteLookups(code) : code;
+  },
 };
 
 async function runStart(input: CommandInput): Promise<number> {
@@ -113,7 +118,7 @@ async function runStart(input: CommandInput): Promise<number> {
   if (reason !== undefined) {
     console.error(printable(`quorate: the node stopped: ${reason}`));
     // Force an exit if leftover handles keep the process alive, or a supervisor would think that the node is up.
-    setTimeout(() => process.exit(1), FORCED_EXIT_MS).unref();
+    setTimeout(() => exitDespiteLookups(1), FORCED_EXIT_MS).unref();
     await node.close({ handover: false }).catch(() => undefined);
     return 1;
   }

@@ -18,6 +18,7 @@ export * from './files/move-files.ts';
 export { RetryingDisk } from './files/retrying-disk.ts';
 export * from './files/temporary-directory.ts';
 export { inParallel } from './in-parallel.ts';
+export * from './network/running-lookups.ts';
 export * from './network/tcp.ts';
 export * from './network/unused-connections.ts';
 export * from './process-name.ts';

@@ -1,0 +1,35 @@
+/*
+ * A name lookup cannot be cancelled, and Node waits for it before a thread or the process ends, even in `process.exit`.
+ * If the name server does not answer, that takes 10 s or more, after which Docker kills a container.
+ */
+import { existsSync } from 'node:fs';
+import process from 'node:process';
+import type { Worker } from 'node:worker_threads';
+
+const SHELL = '/bin/sh';
+
+/** The threads that have been told to end, and are waiting for a lookup. */
+const heldThreads = new Set<Worker>();
+
+/** Whether this thread, or one that it has abandoned, waits for a lookup. */
+export function isLookupRunning(): boolean {
+  const resources = process.getActiveResourcesInfo?.() ?? [];
+  return heldThreads.size > 0 || resources.includes('GetAddrInfoReqWrap');
+}
+
+/** Ends a thread that has closed everything but a lookup, without waiting for that. */
+export function abandonThread(worker: Worker): void {
+  heldThreads.add(worker);
+  void worker.terminate().finally(() => heldThreads.delete(worker));
+}
+
+/**
+ * Like `process.exit`. If a lookup would delay that, the process is replaced by a shell that exits with the code, once
+ * the listeners of 'exit' have run. That needs Node 22.15; earlier versions wait for the lookup.
+ */
+export function exitDespiteLookups(code: number): never {
+  const { execve } = process as { execve?: (file: string, args: readonly string[]) => never };
+  if (execve !== undefined && isLookupRunning() && existsSync(SHELL))
+    process.once('exit', () => execve(SHELL, [SHELL, '-c', `exit ${process.exitCode ?? code}`]));
+  process.exit(code);
+}
