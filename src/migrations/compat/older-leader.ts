@@ -1,4 +1,5 @@
 import { codeOf, QuorateError } from '../../common/base/index.ts';
+import { QUOTED_STRING_ADVICE } from '../../common/sql/index.ts';
 
 /* Serves mixed clusters: a leader that runs an earlier release does not know all requests about migrations. */
 
@@ -17,4 +18,9 @@ export function isUnknownToLeader(error: unknown): boolean {
 /** For `catch`: gives undefined if the leader does not know the request, and throws any other error. */
 export function ignoreOlderLeader(error: unknown): undefined {
   if (!isUnknownToLeader(error)) throw error;
+}
+
+/** A leader up to 0.7.0 reports this cause of a function's failure only in SQLite's message. */
+export function readsAsUnknownQuotedName({ message }: QuorateError): boolean {
+  return message.includes(QUOTED_STRING_ADVICE);
 }

@@ -11,6 +11,9 @@ import { exactNames } from './exact-names.ts';
 const MISSING = 'no such column: ';
 const DOUBLE_QUOTE = 34;
 
+/** A name in double quotes that does not exist. A build of SQLite with its default options takes it for a string. */
+export class UnknownQuotedName extends QuorateError {}
+
 /** Adds SQLite's hint "should this be a string literal" to a "no such column" error about a double-quoted name. */
 export function asMissingName(error: unknown, sql: Uint8Array): unknown {
   if (!(error instanceof QuorateError) || error.offset === undefined) return error;
@@ -44,7 +47,7 @@ function nameIn({ message }: QuorateError): string | undefined {
 function missingName(error: QuorateError, name: string, offset: number): QuorateError {
   const message = `${MISSING}"${name}" - ${QUOTED_STRING_ADVICE}`;
   const { code, rawCode, extendedCode } = error;
-  return new QuorateError(code, message, { rawCode, extendedCode, offset });
+  return new UnknownQuotedName(code, message, { rawCode, extendedCode, offset });
 }
 
 /** Compiles a statement without running it, and returns its error. */

@@ -1,16 +1,12 @@
 import { DQLITE, QuorateError, type Value } from '../../../common/base/index.ts';
-import {
-  classify,
-  firstKeyword,
-  QUOTED_STRING_ADVICE,
-  splitStatements,
-} from '../../../common/sql/index.ts';
+import { classify, firstKeyword, splitStatements } from '../../../common/sql/index.ts';
 import {
   type Connection,
   type DoubleQuotes,
   type InternalSql,
   rowOf,
   type Statement,
+  UnknownQuotedName,
 } from '../../engine/index.ts';
 
 const QUERIES = new Set(['SELECT', 'VALUES', 'WITH', 'PRAGMA']);
@@ -115,7 +111,7 @@ export function statementFailure(
   const code = error.code === 'SQLITE_INTERRUPT' ? error.code : 'MIGRATION_FAILED';
   const snippet = statement.replace(/\s+/g, ' ').trim().slice(0, SNIPPET_CHARACTERS);
   const { message, rawCode, extendedCode, offset } = error;
-  const remedy = message.endsWith(QUOTED_STRING_ADVICE) ? ` ${LENIENT_REMEDY}` : '';
+  const remedy = error instanceof UnknownQuotedName ? ` ${LENIENT_REMEDY}` : '';
   const details = { rawCode, extendedCode, offset, statementIndex, cause: error };
   return new QuorateError(
     code,

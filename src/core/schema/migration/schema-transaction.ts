@@ -14,7 +14,12 @@ import {
   schemaScript,
 } from '../../../common/migration-rules/index.ts';
 import { firstKeyword, type Rename, splitStatements } from '../../../common/sql/index.ts';
-import type { Connection, DoubleQuotes, InternalSql } from '../../engine/index.ts';
+import {
+  type Connection,
+  type DoubleQuotes,
+  type InternalSql,
+  UnknownQuotedName,
+} from '../../engine/index.ts';
 import { type BatchReport, type RangeChange, runBackfill, runStep } from './backfill.ts';
 import { type Catalog, type ForeignKey, readCatalog } from './catalog.ts';
 import { EmptiedColumns } from './checks/emptied-columns.ts';
@@ -177,6 +182,8 @@ export class SchemaTransaction {
   /** The migrations that this one must not undo. */
   readonly #overtaking: readonly LaterMigration[];
   readonly #fingerprint: string;
+  /** Whether `quotedStrings` would let the last statement that failed run. */
+  endedAtQuotedName = false;
   readonly #before: Catalog;
   readonly #tracker: TableTracker;
   readonly #compatibility: Compatibility;
@@ -264,8 +271,9 @@ export class SchemaTransaction {
     this.#emptiedColumns.prepareFor(statement);
   }
 
-  /** Returns what to add to the error of the function's latest statement, if anything. */
-  adviceOn(error: unknown): string | undefined {
+  /** Notes the error of one of the function's statements, and returns advice to add to its message. */
+  noteFailure(error: unknown): string | undefined {
+    this.endedAtQuotedName = error instanceof UnknownQuotedName;
     return this.#keys.adviceOn(error);
   }
 
