@@ -1,4 +1,4 @@
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync, type Stats, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import process from 'node:process';
 import { messageOf, printable, settingsText, shellCommand } from '../common/base/index.ts';
@@ -25,20 +25,28 @@ export function keyFileOf(input: CommandInput, option: KeyOption = 'key-file'): 
   return input.parsed(option, contentOf);
 }
 
-/** Warns if the key file is world-readable, since the key gives full access to the cluster or its data. */
+/**
+ * Warns if the key file is world-readable, since the key gives full access to the cluster or its data. It is silent if
+ * this process needs that permission itself, as for a secret of Compose, which its directory on the host protects.
+ */
 export function warnIfKeyIsWorldReadable(
   input: CommandInput,
   option: 'key' | KeyOption = 'key',
 ): void {
   const key = input.text(option);
   if (key === undefined || process.platform === 'win32') return;
-  const mode = statSync(key, { throwIfNoEntry: false })?.mode ?? 0;
-  if ((mode & 0o004) === 0) return;
+  const stats = statSync(key, { throwIfNoEntry: false });
+  if (stats === undefined || (stats.mode & 0o004) === 0 || isReadAsOther(stats)) return;
   const file = printable(key);
   const access = option === 'key' ? 'read and change all data in the cluster' : 'decrypt your data';
   console.error(
     `quorate: every user on this host can read the key file ${file}, and can use it to ${access}. To restrict access, run: ${shellCommand`chmod o-r ${file}`}`,
   );
+}
+
+function isReadAsOther({ uid, gid }: Stats): boolean {
+  const user = process.geteuid?.();
+  return user !== 0 && user !== uid && process.getgroups?.().includes(gid) !== true;
 }
 
 /** Returns the text of a file that an option names. Throws UsageError. */

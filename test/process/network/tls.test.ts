@@ -1,10 +1,13 @@
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, type LogRecord, type QuorateNode, startNode } from '../../../dist/index.js';
+import { freeAddress } from '../../support/launch/free-port.js';
+import { startNodeProcess } from '../../support/launch/program.js';
 import { freePort } from '../../support/processes/processes.ts';
-import { quorate, startProgram } from '../../support/processes/program.ts';
+import { PROGRAM, quorate, startProgram } from '../../support/processes/program.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const root = directoryForFile('tls');
@@ -125,6 +128,29 @@ test('a client with a certificate gets a clear error from a node without one', a
   await client.close();
   await node.close({ handover: false });
 });
+
+test.runIf(process.getuid?.() === 0)(
+  "a node gives no advice that would lock it out of another user's key file",
+  async () => {
+    const key = join(root, 'others.key');
+    writeFileSync(key, 'ab'.repeat(32));
+    chmodSync(key, 0o644);
+    // It keeps the right to enter root's directories, in which the checkout may be.
+    const asNobody = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'];
+    const entering = ['--inh-caps=+dac_override', '--ambient-caps=+dac_override'];
+    const command = [...asNobody, ...entering, process.execPath, PROGRAM];
+    const flags = [
+      '--dir',
+      join(root, 'others'),
+      '--address',
+      await freeAddress(),
+      '--key-file',
+      key,
+    ];
+    const node = await startNodeProcess(flags, { command });
+    expect((await node.stop()).stderr).not.toContain('chmod');
+  },
+);
 
 test('nodes warn of a key file that every user can read, and other commands do not', async () => {
   const key = join(root, 'own.key');
