@@ -128,7 +128,7 @@ function noAnswer(silent: readonly Asked<'silent'>[]): string {
 
 const RESTORED_NEEDS_ALL =
   'This node was restored from a backup, and accepts no writes until every node on the --peers list answers, because another one may have been restored too. ' +
-  'Start those nodes with empty data directories. If that is not possible, start this node without --peers';
+  'Start those nodes with empty data directories. If that is not possible, start this node once with only its own address in --peers';
 
 function severalClusters(nodes: string): string {
   return (

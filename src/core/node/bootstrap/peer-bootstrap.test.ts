@@ -104,7 +104,7 @@ test('M27: a restored node leads only when every peer has accepted it, or can on
   expect((await runHeld('restored', joiner)).created).toBe(1);
   expect(await runHeld('restored', SILENT)).toEqual({
     created: 0,
-    logged: [expect.stringMatching(/no answer from n2:1.*start this node without --peers/)],
+    logged: [expect.stringMatching(/no answer from n2:1.*only its own address in --peers/)],
   });
 });
 
