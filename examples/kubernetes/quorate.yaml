@@ -49,7 +49,12 @@ spec:
       labels: { app: quorate }
     spec:
       terminationGracePeriodSeconds: 50
-      securityContext: { runAsUser: 1000, runAsNonRoot: true, fsGroup: 1000 }
+      # With the container's securityContext, this meets the Pod Security Standard "restricted".
+      securityContext:
+        runAsUser: 1000
+        runAsNonRoot: true
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -59,6 +64,9 @@ spec:
       containers:
         - name: quorate
           image: quorate
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           env:
             - name: POD
               valueFrom:
@@ -104,8 +112,9 @@ spec:
             httpGet: { path: /healthz, port: https, scheme: HTTPS }
             timeoutSeconds: 5
             failureThreshold: 6
+          # The disruption budget counts on this probe, so it fails while no other member may be stopped.
           readinessProbe:
-            httpGet: { path: /serving, port: https, scheme: HTTPS }
+            httpGet: { path: /available, port: https, scheme: HTTPS }
             timeoutSeconds: 5
           volumeMounts:
             - { name: data, mountPath: /data }

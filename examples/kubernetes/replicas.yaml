@@ -22,10 +22,18 @@ spec:
       labels: { app: quorate-replica }
     spec:
       terminationGracePeriodSeconds: 50
-      securityContext: { runAsUser: 1000, runAsNonRoot: true, fsGroup: 1000 }
+      # With the container's securityContext, this meets the Pod Security Standard "restricted".
+      securityContext:
+        runAsUser: 1000
+        runAsNonRoot: true
+        fsGroup: 1000
+        seccompProfile: { type: RuntimeDefault }
       containers:
         - name: quorate
           image: quorate
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: { drop: [ALL] }
           env:
             # These make glibc return freed memory (docs/operate/capacity.md). Keep them for an image of your own.
             - { name: MALLOC_ARENA_MAX, value: '2' }
