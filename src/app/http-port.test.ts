@@ -10,7 +10,6 @@ test('a node that is too busy to answer counts as not ready, and is not asked ag
     undefined,
     () => undefined,
     () => Promise.reject(new Error('nothing is measured')),
-    (message) => message,
   );
   let asked = 0;
   const busy = {

@@ -11,6 +11,7 @@ import { type NodeMeasurements, SharedRequest } from '../common/metrics/index.ts
 import { type LiveCredentials, systemClock } from '../common/platform/index.ts';
 import { shippedFile } from '../host/index.ts';
 import type { HttpServer } from '../http/index.ts';
+import { termsOf } from './node-options/terms.ts';
 import type { QuorateNode, StartOptions } from './options.ts';
 import { startingWork } from './start/starting-answer.ts';
 
@@ -40,7 +41,6 @@ export class HttpPort {
     tls: LiveCredentials | undefined,
     logger: Logger,
     measurements: () => Promise<NodeMeasurements>,
-    inOwnTerms: (message: string) => string,
   ): Promise<HttpPort | undefined> {
     const { http, limits } = options;
     if (http === undefined) return undefined;
@@ -57,7 +57,7 @@ export class HttpPort {
       client: () => port.#node.client,
       nodeAddress: () => port.#node.address,
       tlsFlags: tlsPlaceholders(options.tls),
-      inOwnTerms,
+      terms: termsOf(options),
       startingWork: (address) => startingWork(address, tls),
       pageFile: (name) => shippedFile(`../dashboard/page/${name}`),
       readiness: () => port.#readiness(),

@@ -159,6 +159,8 @@ export interface NodeOptions {
 
 /** The options as `startNode` uses them internally: one type for `NodeOptions` and `TemporaryNodeOptions`. */
 export interface StartOptions extends Omit<NodeOptions, 'temporary'> {
+  /** Decides how the node's messages name a setting. */
+  readonly configuredBy?: 'flags' | 'variables' | 'options' | undefined;
   readonly temporary?: boolean | undefined;
 }
 

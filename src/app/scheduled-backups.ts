@@ -15,6 +15,7 @@ import {
 import type { Client } from '../client/index.ts';
 import { type Logger, messageOf, shellCommand } from '../common/base/index.ts';
 import { timeLimit, unlessAborted } from '../common/platform/index.ts';
+import { termsOf } from './node-options/terms.ts';
 import { refuseCleartext } from './option-checks/check-options.ts';
 import type { BackupSchedule, StartOptions } from './options.ts';
 import type { BootstrapVeto } from './start/peers.ts';
@@ -43,7 +44,7 @@ export async function prepareBackups(
   const { to, s3 } = schedule;
   if (S3_URL.test(to)) {
     const { bucketUrl } = s3Settings(to, s3);
-    refuseCleartext(bucketUrl, insecure);
+    refuseCleartext(bucketUrl, termsOf(options), insecure);
     const note = ignoredProxyNote(bucketUrl);
     if (note !== undefined) log('warn', note);
   }
@@ -114,7 +115,7 @@ function lostDataMessage(
   return (
     `not creating an empty cluster: ${options.dir} has no data, but ${to} has ${evidence}. ` +
     'If the data directory still exists, correct its path or mount its disk. ' +
-    'To start anew without that data, move those backups away, or choose another destination in backup.to (--backup-to). ' +
+    `To start anew without that data, move those backups away, or choose another destination in ${termsOf(options).option('backup.to', '--backup-to')}. ` +
     `To restore the data, run this on ONE host, and then start all nodes again: ${shellCommand`quorate restore ${flags} ${to}`}`
   );
 }

@@ -1,5 +1,5 @@
 import type { StatusReport } from '../client/index.ts';
-import { namesText } from '../common/base/index.ts';
+import { namesText, type Terms } from '../common/base/index.ts';
 
 type States = readonly Pick<StatusReport, 'backup'>[];
 
@@ -23,10 +23,10 @@ export function lacksNewestKey(states: States, newest: string): boolean {
  * Returns warnings about what the backups cannot bring back. A damaged database is no failure of the cluster: one tenant
  * can cause it, and must not stop the procedures that wait for a healthy cluster.
  */
-export function backupWarnings(states: States, newest: string): readonly string[] {
+export function backupWarnings(states: States, newest: string, terms: Terms): readonly string[] {
   const warnings = [...withoutKey(states)].map(([keyId, names]) => {
     const which = names.has(newest) ? 'the NEWEST backup' : 'older backups';
-    return `no reachable member has the encryption key ${keyId}, which is needed to restore ${which}: ${namesText([...names].sort().reverse())}. Add that key to the --backup-key-file, below the current key, or delete those backups`;
+    return `no reachable member has the encryption key ${keyId}, which is needed to restore ${which}: ${namesText([...names].sort().reverse())}. Add that key to the ${terms.setting('--backup-key-file')}, below the current key, or delete those backups`;
   });
   const current = states.filter(({ backup }) => backup?.last === newest);
   const abandoned = new Set(current.flatMap(({ backup }) => backup?.abandonedLines ?? []));

@@ -16,7 +16,8 @@ export function settingWarnings({
   members,
   states,
   wantedRoles,
-}: Pick<HealthContext, 'members' | 'states' | 'wantedRoles'>): readonly string[] {
+  terms,
+}: Pick<HealthContext, 'members' | 'states' | 'wantedRoles' | 'terms'>): readonly string[] {
   // A leader that manages the roles may make any member a voter.
   const possibleVoters = members.filter(
     ({ role }) => role === 'voter' || wantedRoles !== undefined,
@@ -35,7 +36,7 @@ export function settingWarnings({
     const values = [...addresses].map(([value, list]) => `${value} at ${list.join(', ')}`);
     const consequence = CONSEQUENCES.get(flag) ?? USUAL_CONSEQUENCE;
     return printable(
-      `the members differ in ${flag}: ${values.join('; ')}. ${consequence}. Restart members one at a time until all have the same setting`,
+      `the members differ in ${terms.setting(flag)}: ${values.join('; ')}. ${consequence}. Restart members one at a time until all have the same setting`,
     );
   });
 }

@@ -1,5 +1,11 @@
 import type { StatusReport } from '../client/index.ts';
-import { type Member, sameAddress, shellCommand } from '../common/base/index.ts';
+import {
+  FLAG_TERMS,
+  type Member,
+  sameAddress,
+  shellCommand,
+  type Terms,
+} from '../common/base/index.ts';
 import { conditionOf } from '../common/cluster/index.ts';
 import { assessCluster } from './health.ts';
 import { leaderEvidence } from './leader-evidence.ts';
@@ -23,13 +29,18 @@ const CANNOT_SERVE = 'this node cannot serve clients: ';
 const LEADER_UNREACHED = 'the cluster has a leader, but this node cannot reach it';
 
 /** Diagnoses a node without leader contact. `own` is its status; `asked` has the answers of the other nodes. */
-export function diagnoseLeaderless(own: StatusReport, asked: ClusterReplies): LeaderlessDiagnosis {
+export function diagnoseLeaderless(
+  own: StatusReport,
+  asked: ClusterReplies,
+  terms: Terms = FLAG_TERMS,
+): LeaderlessDiagnosis {
   const isNew = own.members.length === 0;
   const others = [...asked.answers].filter(([address]) => !sameAddress(address, own.address));
   const refused = others.flatMap(([, answer]) => (answer.kind === 'refused' ? answer : []));
   if (refused.length > 0 && others.every(([, { kind }]) => kind === 'refused' || kind === 'none')) {
     const why = tlsRefusalAdvice(
       refused[0],
+      terms,
       true,
       'has a different TLS certificate from the other nodes',
     );
@@ -40,7 +51,7 @@ export function diagnoseLeaderless(own: StatusReport, asked: ClusterReplies): Le
   const witnesses = withoutOwnView(own, asked);
   const leader = leaderOf(witnesses);
   if (leader === undefined)
-    return isNew ? NO_PROBLEM : { ...NO_PROBLEM, why: whyNoLeader(own, asked) };
+    return isNew ? NO_PROBLEM : { ...NO_PROBLEM, why: whyNoLeader(own, asked, terms) };
   const listed = leader.state?.members ?? asked.members;
   const isSpare = listed.some(({ id, role }) => id === own.id && role === 'spare');
   const seen = leaderOf(asked)?.state?.followers.find(({ id }) => id === own.id)?.health;
@@ -51,7 +62,8 @@ export function diagnoseLeaderless(own: StatusReport, asked: ClusterReplies): Le
     (member) => member.id === leader.id && replyOf(member, asked.answers).kind === 'none',
   );
   const isListed = listed.some(({ id }) => id === own.id);
-  const why = isLeaderSilent && !isListed ? LEADER_UNREACHED : whyNotReached(own, listed, asked);
+  const why =
+    isLeaderSilent && !isListed ? LEADER_UNREACHED : whyNotReached(own, listed, asked, terms);
   return { ...NO_PROBLEM, isSpare, why: `${CANNOT_SERVE}${why}` };
 }
 
@@ -65,16 +77,19 @@ function withoutOwnView(own: StatusReport, { members, answers }: ClusterReplies)
 }
 
 /** Explains the state of a node that has found no leader, and no voter that names one. */
-function whyNoLeader(own: StatusReport, asked: ClusterReplies): string {
+function whyNoLeader(own: StatusReport, asked: ClusterReplies, terms: Terms): string {
   const evidence = leaderEvidence(withoutOwnView(own, asked));
   if (evidence !== undefined) return `${CANNOT_SERVE}it cannot reach the leader, but ${evidence}`;
   // A node that does not vote still names its last leader, which is no evidence of one.
   const health = own.health && { ...own.health, roundTripAgeMs: undefined };
   const state = { ...own, leader: undefined, health };
-  const { summary, members: assessed } = assessCluster({
-    members: asked.members.length > 0 ? asked.members : own.members,
-    answers: new Map([...asked.answers, [own.address, { kind: 'state', state }]]),
-  });
+  const { summary, members: assessed } = assessCluster(
+    {
+      members: asked.members.length > 0 ? asked.members : own.members,
+      answers: new Map([...asked.answers, [own.address, { kind: 'state', state }]]),
+    },
+    terms,
+  );
   const missing = assessed.filter(({ role, stores }) => role === 'voter' && !stores);
   const problems = missing.map(({ address, problem }) => `${address} ${problem}`);
   return NO_LEADER + [summary, ...problems].join('; ');
@@ -85,9 +100,10 @@ function whyNotReached(
   { id, address: own, members }: StatusReport,
   listed: readonly Member[],
   { answers }: ClusterReplies,
+  terms: Terms,
 ): string {
   const others = listed.filter((member) => member.id !== id).map(({ address }) => address);
-  const rejoin = rejoinAdvice(others);
+  const rejoin = rejoinAdvice(others, terms);
   const me = listed.find((member) => member.id === id);
   if (me !== undefined) {
     const text = 'the cluster has a leader, but the leader cannot reach this node';

@@ -28,9 +28,9 @@ export function nonMemberProblem(answer: StatusReply, context: HealthContext): s
     case 'starting':
       return STARTING;
     case 'refused':
-      return tlsRefusalAdvice(answer, false);
+      return tlsRefusalAdvice(answer, context.terms, false);
     case 'none': {
-      if (answer.fault !== undefined) return tlsRefusalAdvice(answer, false);
+      if (answer.fault !== undefined) return tlsRefusalAdvice(answer, context.terms, false);
       const silent = `does not answer (${answer.reason})`;
       if (context.members.length === 0) return silent;
       return `${silent}, and no member has this address. If a node should run there, start it and read its log. Otherwise check the address, or leave it out`;
@@ -62,5 +62,8 @@ function unlistedProblem(state: StatusReport, context: HealthContext): string {
   if (namesake !== undefined || !isLeaderConfirmed) {
     return 'is missing from the newest list of members, but no leader confirms that it was removed: leave its data directory as it is';
   }
-  return `is not a member of this cluster: to add it, ${rejoinAdvice(members.map(({ address }) => address))}`;
+  return `is not a member of this cluster: to add it, ${rejoinAdvice(
+    members.map(({ address }) => address),
+    context.terms,
+  )}`;
 }

@@ -1,6 +1,5 @@
 import type { StatusReport } from '../client/index.ts';
-import { shellCommand } from '../common/base/index.ts';
-import type { ConfiguredBy } from '../common/metrics/index.ts';
+import { type ConfiguredBy, shellCommand, type Terms } from '../common/base/index.ts';
 import { inferredFlags } from './compat/flags-up-to-build-4.ts';
 
 /** A flag with at most one plain value. Operators paste the command into a shell, so anything else is left out. */
@@ -51,14 +50,18 @@ export function replacementCommand(
   address: string,
   others: readonly string[],
   flags: readonly string[],
+  terms: Terms,
 ): string {
   const cluster = flags.includes('--peers')
-    ? ['--peers', [address, ...others].toSorted().join()]
-    : ['--join', others.join()];
-  return [
-    shellCommand`quorate start --dir NEW-DIRECTORY --address ${address} ${others.length === 0 ? [] : cluster}`,
-    ...flags.filter((flag) => flag !== '--peers'),
-  ].join(' ');
+    ? terms.setting('--peers', shellCommand`${[address, ...others].toSorted().join()}`)
+    : terms.setting('--join', shellCommand`${others.join()}`);
+  const shared = flags.filter((flag) => flag !== '--peers').map((flag) => flag.split(' '));
+  return terms.start([
+    terms.setting('--dir', 'NEW-DIRECTORY'),
+    terms.setting('--address', shellCommand`${address}`),
+    ...(others.length === 0 ? [] : [cluster]),
+    ...shared.map(([flag, value]) => terms.setting(flag, value)),
+  ]);
 }
 
 function flagsOf(state: StatusReport): readonly string[] {

@@ -1,4 +1,5 @@
 import type { StatusReport } from '../client/index.ts';
+import { FLAG_TERMS, type Terms } from '../common/base/index.ts';
 import { type StatusReply, statusReportsOf } from './status-reply.ts';
 
 /** The answering nodes of one cluster. */
@@ -21,11 +22,15 @@ export function foreignAddresses(
  * happens if one cluster was founded while no node of the other answered. Clients that know both clusters may then get
  * the data of either.
  */
-export function splitBrainWarning(size: number, foreign: readonly string[]): string {
+export function splitBrainWarning(
+  size: number,
+  foreign: readonly string[],
+  terms: Terms = FLAG_TERMS,
+): string {
   return (
     `there are two clusters: this node belongs to a cluster of size ${size}, but a different cluster answers at ${foreign.join(', ')}. If that is intended, remove those addresses from ` +
-    'the --peers or --join of this node. Otherwise find out which cluster has your data. Stop the nodes of the other cluster, rename their data directories ' +
-    '(keep them, since they hold everything that was written to that cluster), and start those nodes again without --start bootstrap'
+    `the ${terms.setting('--peers')} or ${terms.setting('--join')} of this node. Otherwise find out which cluster has your data. Stop the nodes of the other cluster, rename their data directories ` +
+    `(keep them, since they hold everything that was written to that cluster), and start those nodes again without ${terms.setting('--start', 'bootstrap')}`
   );
 }
 
@@ -64,11 +69,10 @@ function lists({ members }: StatusReport, id: StatusReport['id']): boolean {
 }
 
 /** Returns the first line of the status of several clusters. */
-export function splitBrainSummary(clusters: readonly NodeGroup[]): string {
+export function splitBrainSummary(clusters: readonly NodeGroup[], terms: Terms): string {
   const found = `${clusters.length} separate clusters answer (${clusters.map(addressesOf).join(' | ')})`;
   const keep = 'Delete no data directory, because each may hold the only copy of some writes';
-  const choose =
-    'Choose the cluster to keep. Stop the nodes of the others, rename their data directories, and start them again with --peers or --join';
+  const choose = `Choose the cluster to keep. Stop the nodes of the others, rename their data directories, and start them again with ${terms.setting('--peers')} or ${terms.setting('--join')}`;
   if (clusters.every(isHeld))
     return `SPLIT BRAIN PREVENTED: ${found}, and none accepts writes. ${keep}. ${choose}`;
   return `SPLIT BRAIN: ${found}. ${keep}. Stop the applications, and back up each cluster with quorate backup. ${choose}`;

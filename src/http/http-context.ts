@@ -1,5 +1,5 @@
 import type { Client, Database } from '../client/index.ts';
-import type { Clock, Limits, Logger, Readiness } from '../common/base/index.ts';
+import type { Clock, Limits, Logger, Readiness, Terms } from '../common/base/index.ts';
 import type { NodeMeasurements } from '../common/metrics/index.ts';
 import type { Consumer, MemoryBudget, StreamCapacity } from '../common/rights/index.ts';
 import type { AskStarting } from '../health/index.ts';
@@ -17,8 +17,8 @@ export interface NodeAccess {
   readonly nodeAddress: () => string;
   /** The flags with which a command that the dashboard suggests reaches the cluster. See `tlsPlaceholders`. */
   readonly tlsFlags: readonly string[];
-  /** Makes a remedy name the settings as this node gets them: by flag, variable or option. */
-  readonly inOwnTerms: (message: string) => string;
+  /** Names the settings in remedies as this node gets them. */
+  readonly terms: Terms;
   /** Asks another node, which is still starting up, for the progress of its startup tasks. */
   readonly startingWork: AskStarting;
   readonly readiness: () => Promise<Readiness>;

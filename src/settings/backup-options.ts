@@ -28,15 +28,21 @@ export const BACKUP_OPTIONS: Options = {
 export function backupOf(input: CommandInput): BackupSchedule | undefined {
   const everyMs = input.quantity('backup-every');
   const to = input.text('backup-to');
+  const { terms } = input;
   if (everyMs === undefined && to === undefined) {
-    input.refuse(BACKUP_OPTIONS, 'with --backup-every and --backup-to');
+    input.refuse(
+      BACKUP_OPTIONS,
+      `with ${terms.setting('--backup-every')} and ${terms.setting('--backup-to')}`,
+    );
     return undefined;
   }
   if (everyMs === undefined)
-    throw new UsageError('--backup-to needs an interval, such as --backup-every 1h');
+    throw new UsageError(
+      `${terms.setting('--backup-to')} needs an interval, such as ${terms.setting('--backup-every', '1h')}`,
+    );
   if (to === undefined || to === '') {
     throw new UsageError(
-      '--backup-every needs a destination in --backup-to: a directory or s3://BUCKET/PREFIX',
+      `${terms.setting('--backup-every')} needs a destination in ${terms.setting('--backup-to')}: a directory or s3://BUCKET/PREFIX`,
     );
   }
   return {

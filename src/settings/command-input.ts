@@ -1,5 +1,11 @@
 import type { ParseArgsConfig } from 'node:util';
-import { assert, parseAddress, QuorateError } from '../common/base/index.ts';
+import {
+  assert,
+  FLAG_TERMS,
+  parseAddress,
+  QuorateError,
+  type Terms,
+} from '../common/base/index.ts';
 import { invalidQuantity, parseQuantity, type Quantity } from './quantity.ts';
 
 /**
@@ -47,8 +53,16 @@ export class CommandInput {
   readonly #values: Values;
   readonly #options: Options;
   readonly positionals: readonly string[];
+  /** Names options in errors, since the values may come from variables. */
+  readonly terms: Terms;
 
-  constructor(values: Values, positionals: readonly string[] = [], options: Options = {}) {
+  constructor(
+    values: Values,
+    positionals: readonly string[] = [],
+    options: Options = {},
+    terms: Terms = FLAG_TERMS,
+  ) {
+    this.terms = terms;
     this.#values = values;
     this.#options = options;
     this.positionals = positionals;
@@ -56,7 +70,12 @@ export class CommandInput {
 
   /** Returns a copy of this parsed command line in which the options in `values` are replaced. */
   with(values: Values): CommandInput {
-    return new CommandInput({ ...this.#values, ...values }, this.positionals, this.#options);
+    return new CommandInput(
+      { ...this.#values, ...values },
+      this.positionals,
+      this.#options,
+      this.terms,
+    );
   }
 
   has(name: string): boolean {
@@ -71,7 +90,8 @@ export class CommandInput {
   /** Throws UsageError if any of `options` was given. `condition` says when they apply, as in "with --purge". */
   refuse(options: Options, condition: string): void {
     const name = Object.keys(parseConfig(options)).find((each) => this.has(each));
-    if (name !== undefined) throw new UsageError(`--${name} can only be used ${condition}`);
+    if (name !== undefined)
+      throw new UsageError(`${this.#nameOf(name)} can only be used ${condition}`);
   }
 
   text(name: string): string | undefined {
@@ -81,7 +101,7 @@ export class CommandInput {
 
   /** Returns those of some options that were given, as words for another command. */
   words(names: readonly string[]): string[] {
-    return names.flatMap((name) => this.parsed(name, (value, option) => [option, value]) ?? []);
+    return names.flatMap((name) => this.parsed(name, (value) => [`--${name}`, value]) ?? []);
   }
 
   /** Returns all values of an option that may be repeated. */
@@ -92,30 +112,31 @@ export class CommandInput {
 
   required(name: string): string {
     const value = this.text(name);
-    if (value === undefined || value === '') throw new UsageError(`--${name} is required`);
+    if (value === undefined || value === '')
+      throw new UsageError(`${this.#nameOf(name)} is required`);
     return value;
   }
 
   /** Parses an option's value with `parse`, which also receives the option's name for its error messages. */
   parsed<T>(name: string, parse: (text: string, option: string) => T): T | undefined {
     const text = this.text(name);
-    return text === undefined ? undefined : parse(text, `--${name}`);
+    return text === undefined ? undefined : parse(text, this.#nameOf(name));
   }
 
   choice<T extends string>(name: string, allowed: readonly T[]): T | undefined {
-    return this.parsed(name, (text) => {
+    return this.parsed(name, (text, option) => {
       const found = allowed.find((candidate) => candidate === text);
       if (found !== undefined) return found;
-      throw new UsageError(`--${name} must be one of ${allowed.join(', ')}, not "${text}"`);
+      throw new UsageError(`${option} must be one of ${allowed.join(', ')}, not "${text}"`);
     });
   }
 
   number(name: string, lowest: number, highest: number): number | undefined {
-    return this.parsed(name, (text) => {
+    return this.parsed(name, (text, option) => {
       const value = Number(text);
       if (/^[0-9]+$/.test(text) && value >= lowest && value <= highest) return value;
       const wanted = `a whole number from ${lowest} to ${highest}`;
-      throw new UsageError(`--${name} must be ${wanted}, not "${text}"`);
+      throw new UsageError(`${option} must be ${wanted}, not "${text}"`);
     });
   }
 
@@ -136,6 +157,10 @@ export class CommandInput {
   exactArguments(count: number, advice: string): readonly string[] {
     if (this.positionals.length !== count) throw new UsageError(advice);
     return this.positionals;
+  }
+
+  #nameOf(name: string): string {
+    return this.terms.setting(`--${name}`);
   }
 
   checkMaxArguments(count: number): void {

@@ -28,7 +28,7 @@ test.each(Object.entries(ENCODINGS))(
     });
     for (const end of ['\n', '\r\n', '\r']) {
       writeFileSync(file, encode(LINES.join(end)));
-      expect(tokensOf(file)).toEqual(tokens);
+      expect(tokensOf(file, '--http-token-file')).toEqual(tokens);
       expect(await source.read()).toEqual({ tokens });
     }
   },
@@ -37,7 +37,8 @@ test.each(Object.entries(ENCODINGS))(
 test.each(['Bearer secret', 'sécret', '//staging', ';staging', '--staging', '[staging]', '====='])(
   'the line "%s" is refused by its number, and not quoted',
   (line) => {
-    const parse = () => parseTokens(`# tokens\r\none\r\n${line}\r\n`, 'tokens');
+    const parse = () =>
+      parseTokens(`# tokens\r\none\r\n${line}\r\n`, 'tokens', '--http-token-file');
     expect(parse).toThrow('line 3 of tokens is not a token');
     expect(parse).not.toThrow(line);
   },
@@ -45,6 +46,8 @@ test.each(['Bearer secret', 'sécret', '//staging', ';staging', '--staging', '[s
 
 test('a random token may begin like a comment of another format, and comments alone are no token', () => {
   const token = '//8Kq1vXw0bZr3T7mYc2Hg==';
-  expect(parseTokens(token, 'tokens')).toEqual([token]);
-  expect(() => parseTokens('#staging\n', 'tokens')).toThrow('contains no token');
+  expect(parseTokens(token, 'tokens', '--http-token-file')).toEqual([token]);
+  expect(() => parseTokens('#staging\n', 'tokens', '--http-token-file')).toThrow(
+    'contains no token',
+  );
 });

@@ -26,32 +26,32 @@ export const HTTP_OPTIONS: Options = {
 export function httpOf(input: CommandInput): HttpOptions | undefined {
   const address = input.text('http');
   if (address === undefined) {
-    input.refuse(HTTP_OPTIONS, 'with --http');
+    input.refuse(HTTP_OPTIONS, `with ${input.terms.setting('--http')}`);
     return undefined;
   }
   return {
     tokens: input.parsed('http-token-file', tokensOf),
     dashboard: input.choice('http-dashboard', ['read', 'write', 'off']),
     consistency: input.choice('http-consistency', ['linearizable', 'lease']),
-    address: checkAddress(address, '--http'),
+    address: checkAddress(address, input.terms.setting('--http')),
     database: input.text('http-database'),
     url: input.text('http-url'),
   };
 }
 
 /** Reads a file of access tokens, one token per line. Throws UsageError. */
-export function tokensOf(file: string): readonly string[] {
-  return parseTokens(contentOf(file, '--http-token-file'), file);
+export function tokensOf(file: string, option: string): readonly string[] {
+  return parseTokens(contentOf(file, option), file, option);
 }
 
 /** Returns the tokens in the content of a token file. Throws UsageError, which names a line but never quotes it. */
-export function parseTokens(text: string, file: string): readonly string[] {
+export function parseTokens(text: string, file: string, option: string): readonly string[] {
   const lines = valueLines(text);
-  if (lines.length === 0) throw new UsageError(`--http-token-file: ${file} contains no token`);
+  if (lines.length === 0) throw new UsageError(`${option}: ${file} contains no token`);
   return lines.map(({ line, value }) => {
     if (TOKEN.test(value) && !OTHER_COMMENT.test(value)) return value;
     throw new UsageError(
-      `--http-token-file: line ${line} of ${file} is not a token. Write one token per line, in printable ASCII characters without spaces, and begin a comment with #`,
+      `${option}: line ${line} of ${file} is not a token. Write one token per line, in printable ASCII characters without spaces, and begin a comment with #`,
     );
   });
 }

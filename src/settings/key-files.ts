@@ -66,6 +66,6 @@ export function encryptionKeyOf(input: CommandInput, dir: string): string | unde
   const file = input.text('key-file');
   if (file === undefined || dirname(resolve(file)) !== resolve(dir)) return key;
   throw new UsageError(
-    `--key-file: ${file} is inside the data directory, so anyone who gets the disk also gets the key. Store the key file elsewhere, and keep a copy of it on another host`,
+    `${input.terms.setting('--key-file')}: ${file} is inside the data directory, so anyone who gets the disk also gets the key. Store the key file elsewhere, and keep a copy of it on another host`,
   );
 }

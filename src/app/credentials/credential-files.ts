@@ -23,7 +23,11 @@ export function credentialSources(
     return { tls: { cert, key, ca: input.has('ca') ? await read('ca') : undefined } };
   };
   const readTokens = async (): Promise<NodeCredentials> => ({
-    tokens: parseTokens(await read('http-token-file'), input.required('http-token-file')),
+    tokens: parseTokens(
+      await read('http-token-file'),
+      input.required('http-token-file'),
+      input.terms.setting('--http-token-file'),
+    ),
   });
   const tokens = http?.tokens;
   return [

@@ -1,4 +1,10 @@
-import { type Clock, type NodeId, type Notice, sameAddress } from '../../common/base/index.ts';
+import {
+  type Clock,
+  type NodeId,
+  type Notice,
+  sameAddress,
+  type Terms,
+} from '../../common/base/index.ts';
 import type { Node, NodeStatus } from '../../core/node/index.ts';
 import {
   assessCluster,
@@ -17,6 +23,8 @@ import { hasRoleFor } from './due-promotion.ts';
 const WARN_AFTER_MS = 5_000;
 /** Interval at which a spare that has no leader contact asks the cluster whether it is still a spare. */
 const SPARE_MS = 4_000;
+/** For how long the leader's answer to a spare counts as new. */
+const RECENT_MS = 1_000;
 /** Interval for asking the non-members in the option `join` whether they have formed a separate cluster. */
 const SPLIT_BRAIN_CHECK_MS = 5_000;
 
@@ -28,6 +36,7 @@ export interface LeaderNoticeOptions {
   readonly servers: readonly string[];
   readonly clock: Pick<Clock, 'now'>;
   readonly notice: Notice;
+  readonly terms?: Terms | undefined;
   ask(addresses: readonly string[]): Promise<ReadonlyMap<string, StatusReply>>;
   /** Asks the nodes at these addresses for their status, and then all members that those nodes list. */
   askMembers(addresses: readonly string[]): Promise<ClusterReplies>;
@@ -77,13 +86,13 @@ export class LeaderNotice {
   }
 
   async #explain(status: NodeStatus, now: number, since: number): Promise<void> {
-    const { notice, servers, askMembers, node } = this.#options;
+    const { notice, servers, askMembers, node, terms } = this.#options;
     const { id, members } = status;
     const voters = members.filter((member) => member.role === 'voter' && member.id !== id);
     const others = members.length === 0 ? servers : voters.map(({ address }) => address);
     if (others.length === 0) return;
     const asked = await askMembers(others);
-    const { isSpare, isCertain, why } = diagnoseLeaderless(status, asked);
+    const { isSpare, isCertain, why } = diagnoseLeaderless(status, asked, terms);
     const canRead = isSpare === true && assessCluster(asked).reads;
     const isEarly = now - since < WARN_AFTER_MS;
     const leader = leaderOf(asked);
@@ -101,7 +110,7 @@ export class LeaderNotice {
       node.spareMissed(missedFollowers(asked));
     if (canRead) {
       this.#reachedLeader = leader?.id;
-      node.spareReachedLeader();
+      if (await this.#isStillReached(leader?.state?.address, now)) node.spareReachedLeader();
     } else if (
       leader !== undefined &&
       leader.state === undefined &&
@@ -115,8 +124,15 @@ export class LeaderNotice {
     if (why !== undefined && (isCertain || !isEarly)) notice.log(why);
   }
 
+  /** After a wait for silent members, the leader's answer is too old to count as a contact now, so it is asked again. */
+  async #isStillReached(address: string | undefined, askedAt: number): Promise<boolean> {
+    const { clock, ask } = this.#options;
+    if (address === undefined || clock.now() - askedAt < RECENT_MS) return true;
+    return (await ask([address])).get(address)?.kind === 'state';
+  }
+
   async #checkSplitBrain(status: NodeStatus, now: number): Promise<void> {
-    const { notice, servers, ask, otherClusters } = this.#options;
+    const { notice, servers, ask, otherClusters, terms } = this.#options;
     const { id, members } = status;
     const isMember = members.some((member) => member.id === id);
     const others = servers.filter((server) =>
@@ -126,7 +142,7 @@ export class LeaderNotice {
     this.#askAgainAt = now + SPLIT_BRAIN_CHECK_MS;
     const foreign = foreignAddresses(id, await ask(others));
     otherClusters(foreign.length === 0 ? undefined : foreign);
-    if (foreign.length > 0) notice.log(splitBrainWarning(members.length, foreign));
+    if (foreign.length > 0) notice.log(splitBrainWarning(members.length, foreign, terms));
   }
 }
 

@@ -81,6 +81,7 @@ export class RoleManager {
       servers,
       clock,
       notice: new Notice(clock, context.log),
+      terms: context.terms,
       ask: (addresses) => askAll(this.#client.cluster, addresses),
       askMembers: (addresses) => this.#askMembers(addresses),
       node,

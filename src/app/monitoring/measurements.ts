@@ -1,6 +1,5 @@
 import { getHeapStatistics } from 'node:v8';
 import { formatAddress, type LogRecord, parseAddress, VERSION } from '../../common/base/index.ts';
-import type { ConfiguredBy } from '../../common/metrics/index.ts';
 import {
   addHistograms,
   Latency,
@@ -55,7 +54,7 @@ export class Measurements {
   /** Measures what the application runs directly on its own thread, without a request to the node. */
   #own: NodeServerHandle['inProcess'] | undefined;
 
-  constructor(options: StartOptions, configuredBy: ConfiguredBy) {
+  constructor(options: StartOptions) {
     const certificate = options.tls && new Credentials(options.tls);
     const { encryptionKey, roles } = options;
     this.#address = options.address;
@@ -66,7 +65,7 @@ export class Measurements {
       certificateEndsAt: certificate?.validTo,
       encryptionKeyId: encryptionKey === undefined ? '' : parseFileKeys(encryptionKey)[0].id,
       startFlags: startFlagsOf(options),
-      configuredBy,
+      configuredBy: options.configuredBy,
       sharedSettings: sharedSettingsOf(options),
       wantedRoles: wantedRoles(roles),
       dashboard: dashboardOf(options),

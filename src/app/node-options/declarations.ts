@@ -387,9 +387,12 @@ function hasManualRoles(input: CommandInput): boolean {
 function rolesOf(input: CommandInput): NodeOptions['roles'] {
   const voters = input.number('voters', 1, LIMITS.members);
   const standbys = input.number('standbys', 0, LIMITS.members);
+  const { terms } = input;
   if (!hasManualRoles(input)) return { voters, standbys };
   if (voters !== undefined || standbys !== undefined) {
-    throw new UsageError('--voters and --standbys cannot be used with --roles manual');
+    throw new UsageError(
+      `${terms.setting('--voters')} and ${terms.setting('--standbys')} cannot be used with ${terms.setting('--roles', 'manual')}`,
+    );
   }
   return 'manual';
 }
@@ -398,7 +401,10 @@ function rolesOf(input: CommandInput): NodeOptions['roles'] {
 function startModeOf(input: CommandInput): NodeOptions['start'] {
   const id = input.parsed('id', parseId);
   const mode = input.choice('start', ['auto', 'bootstrap', 'wait']);
-  if (mode === 'wait' && id === undefined) throw new UsageError('--start wait needs --id');
+  if (mode === 'wait' && id === undefined)
+    throw new UsageError(
+      `${input.terms.setting('--start', 'wait')} needs ${input.terms.setting('--id')}`,
+    );
   if (mode !== undefined) return mode;
   if (hasManualRoles(input) && id !== undefined) return id === 1n ? 'bootstrap' : 'wait';
   return 'auto';

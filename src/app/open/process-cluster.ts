@@ -16,7 +16,6 @@ import { systemClock } from '../../common/platform/index.ts';
 import { asOperator } from '../../migrations/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { loggerFor } from '../logging.ts';
-import { inTermsOf } from '../node-options/remedies.ts';
 import type { WatchingNode } from '../running-node.ts';
 import { variablesOf } from '../variables/cluster-variables.ts';
 import { logSinkOf } from '../variables/node-variables.ts';
@@ -29,7 +28,7 @@ const RETRY_MS = 100;
 /** Logs what `openDatabase` itself has to say, where the node logs. */
 export const log: Logger = (level, message, fields) => {
   const logger = loggerFor(logSinkOf(variablesOf(process.env)));
-  logger(level, inTermsOf('variables', message), fields);
+  logger(level, message, fields);
 };
 
 /** The one node or client behind all calls of `openDatabase` in a process. */

@@ -13,7 +13,6 @@ import {
 } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { migrationsFromFolder } from '../files/migration-files.ts';
-import { errorInTermsOf } from '../node-options/remedies.ts';
 import { consistencyOf, variablesOf } from '../variables/cluster-variables.ts';
 import { openCluster } from './choose-cluster.ts';
 import { replacingJobs } from './development-jobs.ts';
@@ -75,9 +74,7 @@ export class ProcessDatabases {
         ? undefined
         : migrations && { migrations, release, policy };
       database = cluster.database(name, { consistency, schema });
-      await cluster.reached(database).catch((error: unknown) => {
-        throw errorInTermsOf('variables', error);
-      });
+      await cluster.reached(database);
       if (database.schema !== undefined)
         await withMigrationNotice(database, untilServingOrWaiting(database.schema));
       else if (folder !== undefined) {

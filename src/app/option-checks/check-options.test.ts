@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { LIMITS } from '../../common/base/index.ts';
+import { FLAG_TERMS, LIMITS } from '../../common/base/index.ts';
 import { checkedOptions, refuseCleartext } from './check-options.ts';
 
 const PLACE = { dir: 'data', address: '127.0.0.1:9001' };
@@ -114,11 +114,11 @@ describe('options from JavaScript', () => {
 describe('backups', () => {
   test('are not sent unencrypted over a network, unless that is permitted explicitly', () => {
     const thrown = expect.objectContaining({ code: 'INSECURE' });
-    expect(() => refuseCleartext(new URL('http://minio:9000'))).toThrow(thrown);
+    expect(() => refuseCleartext(new URL('http://minio:9000'), FLAG_TERMS)).toThrow(thrown);
     for (const url of ['https://minio', 'http://127.0.0.1:9000', 'http://[::1]:9000']) {
-      refuseCleartext(new URL(url));
+      refuseCleartext(new URL(url), FLAG_TERMS);
     }
-    refuseCleartext(new URL('http://minio:9000'), true);
+    refuseCleartext(new URL('http://minio:9000'), FLAG_TERMS, true);
   });
 
   test('are not kept in the data directory', () => {

@@ -1,16 +1,19 @@
 import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { systemTemporaryRoot } from '../../backups/index.ts';
 import {
+  type ConfiguredBy,
   isLoopback,
   LIMITS,
   parseAddress,
   QuorateError,
   sameAddress,
+  type Terms,
 } from '../../common/base/index.ts';
 import { parseFileKeys } from '../../common/platform/index.ts';
 import { timersOf } from '../../core/node/index.ts';
 import { checkReachable } from '../../host/index.ts';
 import type { HttpOptions } from '../../http/public.ts';
+import { termsOf } from '../node-options/terms.ts';
 import type { AnyNodeOptions, BackupSchedule, StartOptions } from '../options.ts';
 import { checkOptionTypes } from './option-rules.ts';
 import { checkReplicaOptions } from './replica-rules.ts';
@@ -23,9 +26,10 @@ export const ANY_PORT = '127.0.0.1:0';
  * Returns complete options. Throws QuorateError INVALID_ARGUMENT, BAD_ADDRESS, INSECURE or OPTIONS for options with
  * which no node can run.
  */
-export function checkedOptions(given: AnyNodeOptions): StartOptions {
+export function checkedOptions(given: AnyNodeOptions, configuredBy?: ConfiguredBy): StartOptions {
   checkOptionTypes(given);
-  const options = withDefaults(given);
+  const options = withDefaults(given, configuredBy);
+  const terms = termsOf(options);
   if (!(options.temporary || options.replica) || options.address !== ANY_PORT)
     checkReachable(options.address, 'address');
   for (const address of options.join ?? []) checkReachable(address, 'join');
@@ -34,18 +38,21 @@ export function checkedOptions(given: AnyNodeOptions): StartOptions {
   if (options.acceptTokens === true && options.tls === undefined) {
     throw new QuorateError(
       'OPTIONS',
-      'acceptTokens (--accept-tokens) needs tls (--cert, --key): without TLS, a client that sends no token has full access',
+      `${terms.option('acceptTokens', '--accept-tokens')} needs ${terms.option('tls', '--cert', '--key')}: without TLS, a client that sends no token has full access`,
     );
   }
   for (const key of [options.encryptionKey, options.backup?.encryptionKey]) {
     if (key !== undefined) parseFileKeys(key);
   }
   if (options.encrypt === true && options.encryptionKey === undefined) {
-    throw new QuorateError('OPTIONS', 'encrypt (--encrypt) needs encryptionKey (--key-file)');
+    throw new QuorateError(
+      'OPTIONS',
+      `${terms.option('encrypt', '--encrypt')} needs ${terms.option('encryptionKey', '--key-file')}`,
+    );
   }
   if (options.http !== undefined) checkHttp(options.http, options);
-  if (!options.temporary) refuseUnexpandedPath(options.dir, 'dir (--dir)');
-  if (options.backup !== undefined) checkBackup(options.backup, options.dir);
+  if (!options.temporary) refuseUnexpandedPath(options.dir, terms.option('dir', '--dir'));
+  if (options.backup !== undefined) checkBackup(options.backup, options.dir, terms);
   const { electionTimeoutMs: election, heartbeatMs: heartbeat } = timersOf(options);
   if (heartbeat * 2 > election) {
     throw new QuorateError(
@@ -70,20 +77,28 @@ export function checkedOptions(given: AnyNodeOptions): StartOptions {
 }
 
 /** Throws INSECURE if the node's port would be open to other hosts without TLS. */
-export function checkExposure({ address, bind = address, tls, insecure }: StartOptions): void {
+export function checkExposure(options: StartOptions): void {
+  const { address, bind = address, tls, insecure } = options;
+  const terms = termsOf(options);
   const { host } = parseAddress(bind);
   if (isLoopback(host) || tls !== undefined || insecure === true) return;
   throw new QuorateError(
     'INSECURE',
     `${host} is not a loopback address, and without TLS anyone who can reach the port could read and write all data. ` +
-      'Pass tls (--cert, --key), or insecure (--insecure) on a network that you trust',
+      `Pass ${terms.option('tls', '--cert', '--key')}, or ${terms.option('insecure', '--insecure')} on a network that you trust`,
   );
 }
 
-function withDefaults(given: AnyNodeOptions): StartOptions {
+function withDefaults(given: AnyNodeOptions, configuredBy: ConfiguredBy | undefined): StartOptions {
   const { address = ANY_PORT } = given;
-  if (given.temporary === true) return { ...given, dir: 'memory', address, threads: false };
-  const options = withPeers({ ...given, address, dir: given.dir ?? systemTemporaryRoot() });
+  if (given.temporary === true)
+    return { ...given, configuredBy, dir: 'memory', address, threads: false };
+  const options = withPeers({
+    ...given,
+    configuredBy,
+    address,
+    dir: given.dir ?? systemTemporaryRoot(),
+  });
   // A replica never bootstraps a cluster, and always encrypts its files.
   return given.replica ? { ...options, peers: undefined, encrypt: undefined } : options;
 }
@@ -92,14 +107,17 @@ function withDefaults(given: AnyNodeOptions): StartOptions {
 function withPeers(options: StartOptions): StartOptions {
   const { peers, join, id, start = 'auto' } = options;
   if (peers === undefined) return options;
+  const terms = termsOf(options);
   const refuse = (why: string): QuorateError =>
-    new QuorateError('OPTIONS', `peers (--peers) ${why}`);
+    new QuorateError('OPTIONS', `${terms.option('peers', '--peers')} ${why}`);
   if (join !== undefined || start !== 'auto') {
-    throw refuse('replaces join (--join) and start (--start): remove those options');
+    throw refuse(
+      `replaces ${terms.option('join', '--join')} and ${terms.option('start', '--start')}: remove those options`,
+    );
   }
   if (id !== undefined) {
     throw refuse(
-      'cannot be combined with id (--id), since a node that loses its disk needs a new id',
+      `cannot be combined with ${terms.option('id', '--id')}, since a node that loses its disk needs a new id`,
     );
   }
   if (peers.length === 0) throw refuse('is empty: list the addresses of all nodes');
@@ -111,22 +129,24 @@ function withPeers(options: StartOptions): StartOptions {
   return { ...options, join: peers };
 }
 
-function checkHttp(http: HttpOptions, { tls, insecure }: StartOptions): void {
+function checkHttp(http: HttpOptions, options: StartOptions): void {
+  const { tls, insecure } = options;
+  const terms = termsOf(options);
   const { host } = parseAddress(http.address);
   if (isLoopback(host) || tls !== undefined || http.tokens !== undefined || insecure === true) {
     return;
   }
   throw new QuorateError(
     'INSECURE',
-    `the HTTP host ${host} is not a loopback address, so anyone who can reach the port could read and write all data. Pass http.tokens ` +
-      '(--http-token-file) or tls (--cert, --key), or insecure (--insecure) on a network that you trust',
+    `the HTTP host ${host} is not a loopback address, so anyone who can reach the port could read and write all data. Pass ` +
+      `${terms.option('http.tokens', '--http-token-file')} or ${terms.option('tls', '--cert', '--key')}, or ${terms.option('insecure', '--insecure')} on a network that you trust`,
   );
 }
 
 /** Refuses a backup directory inside the data directory, since the backups would be lost together with the data. */
-function checkBackup({ to }: BackupSchedule, dir: string): void {
+function checkBackup({ to }: BackupSchedule, dir: string, terms: Terms): void {
   if (/^s3:/i.test(to)) return;
-  refuseUnexpandedPath(to, 'backup.to (--backup-to)');
+  refuseUnexpandedPath(to, terms.option('backup.to', '--backup-to'));
   const path = relative(resolve(dir), resolve(to));
   if (path.split(sep)[0] === '..' || isAbsolute(path)) return;
   throw new QuorateError(
@@ -136,11 +156,11 @@ function checkBackup({ to }: BackupSchedule, dir: string): void {
 }
 
 /** Throws INSECURE if backups would cross a network where others can read them. */
-export function refuseCleartext({ protocol, hostname }: URL, insecure = false): void {
+export function refuseCleartext({ protocol, hostname }: URL, terms: Terms, insecure = false): void {
   const host = hostname.replace(/^\[|\]$/g, '');
   if (protocol === 'https:' || isLoopback(host) || insecure) return;
   throw new QuorateError(
     'INSECURE',
-    `backups would be sent to ${host} over unencrypted HTTP: use an https endpoint, or pass insecure (--insecure) on a network that you trust`,
+    `backups would be sent to ${host} over unencrypted HTTP: use an https endpoint, or pass ${terms.option('insecure', '--insecure')} on a network that you trust`,
   );
 }

@@ -1,5 +1,11 @@
 import { type Cluster, createClient } from '../../client/index.ts';
-import { pause, QuorateError, shellCommand } from '../../common/base/index.ts';
+import {
+  FLAG_TERMS,
+  pause,
+  QuorateError,
+  shellCommand,
+  type Terms,
+} from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { DirectoryFacts, NodePlatform } from '../../core/node/index.ts';
 import { askNode } from '../../health/index.ts';
@@ -50,7 +56,7 @@ export async function checkWithOthers(
     // Peers cannot have created a cluster without this node, which is on their list.
     const isIntended = facts.isRestored || options.start === 'bootstrap' || isPeer(options);
     const found = await probeServers(platform, others, timeouts);
-    checkNotJoining({ directory: platform.disk.path, address, isIntended }, found);
+    checkNotJoining({ directory: platform.disk.path, address, isIntended }, found, platform.terms);
   }
   return plan;
 }
@@ -83,6 +89,7 @@ export interface LoneCluster {
 export function checkNotJoining(
   { directory, address, isIntended }: LoneCluster,
   found: readonly ServerState[],
+  terms: Terms = FLAG_TERMS,
 ): void {
   const member = found.find(({ state }) => state === 'member');
   const isCertain = found.every(({ state }) => state === 'alone');
@@ -94,8 +101,8 @@ export function checkNotJoining(
       : `${member.address} belongs to a different cluster`;
   const howToKeep =
     member === undefined
-      ? 'list all nodes, this one included, in --peers (peers) instead of --join'
-      : `stop the nodes of the other cluster, rename their data directories, and start them with ${shellCommand`--join ${address}`}`;
+      ? `list all nodes, this one included, in ${terms.setting('--peers')} instead of ${terms.setting('--join')}`
+      : `stop the nodes of the other cluster, rename their data directories, and start them with ${terms.setting('--join', shellCommand`${address}`)}`;
   throw new QuorateError(
     'ALREADY_BOOTSTRAPPED',
     `${directory} holds a cluster of its own, whose only member is this node, and ${why}. Nothing was changed. To keep using the data in ${directory}: ${howToKeep}. ` +

@@ -1,11 +1,13 @@
 import { type Cluster, createClient } from '../../client/index.ts';
 import {
+  FLAG_TERMS,
   ignore,
   type Logger,
   type Network,
   Notice,
   QuorateError,
   sameAddress,
+  type Terms,
   withResolvers,
 } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
@@ -34,9 +36,9 @@ const NO_LEADER =
   `start all members that still have their data directories. ${LOST}`;
 const NO_ANSWER_OF_LEADER =
   'the request to join has timed out. Check that this host and the leader reach each other';
-const NO_CLUSTER =
-  'no node that answers is a member of a cluster. To create a new cluster, start every node with --peers and the addresses of all nodes, ' +
-  'instead of --join. Alternatively, add --start bootstrap on exactly one node, for its first start only. If the cluster already exists, start the members that still have their data directories';
+const noClusterAdvice = (terms: Terms): string =>
+  `no node that answers is a member of a cluster. To create a new cluster, start every node with ${terms.setting('--peers')} and the addresses of all nodes, ` +
+  `instead of ${terms.setting('--join')}. Alternatively, add ${terms.setting('--start', 'bootstrap')} on exactly one node, for its first start only. If the cluster already exists, start the members that still have their data directories`;
 
 export interface Joining {
   /** Resolves to undefined when the node is a member, or to the reason why it will never be one. */
@@ -96,7 +98,9 @@ export function joinCluster(
           log('error', error.message, { code: error.code, id });
           return end(error);
         }
-        const why = isAlone ? undefined : await explain(client.cluster, servers, error);
+        const why = isAlone
+          ? undefined
+          : await explain(client.cluster, servers, error, context.terms);
         if (isStopped) return;
         // If the cluster has vanished, the peers bootstrap again, and log what they are waiting for.
         if (why?.hasNoCluster !== true || bootstrap === undefined)
@@ -120,6 +124,7 @@ async function explain(
   cluster: Cluster,
   servers: readonly string[],
   error: unknown,
+  terms: Terms = FLAG_TERMS,
 ): Promise<{ readonly reason: unknown; readonly hasNoCluster?: boolean }> {
   if (!(error instanceof QuorateError) || error.code !== 'TIMEOUT') return { reason: error };
   // `servers` may include this node's own address, so one of the answers may be its own.
@@ -139,7 +144,7 @@ async function explain(
   // C dqlite nodes do not report their members, so they are assumed to belong to a cluster.
   const isMember = answers.some(({ kind }) => kind === 'c') || members.length > 0;
   const hasNoCluster = !isMember && statusReportsOf(answers).length > 0;
-  return { reason: hasNoCluster ? NO_CLUSTER : NO_LEADER, hasNoCluster };
+  return { reason: hasNoCluster ? noClusterAdvice(terms) : NO_LEADER, hasNoCluster };
 }
 
 /**
@@ -149,7 +154,7 @@ async function explain(
  */
 async function attempt(
   cluster: Cluster,
-  { disk, log }: MemberContext,
+  { disk, log, terms = FLAG_TERMS }: MemberContext,
   { id, address }: Identity,
   formerMember: FormerMember,
 ): Promise<void> {
@@ -161,7 +166,7 @@ async function attempt(
     throw new JoinRefused(
       'ID_IN_USE',
       `not joining: id ${id} belongs to the member at ${holder.address}, not to the node that owns this data directory. ` +
-        'Start this node with an empty data directory and without --id; it then joins under a new id, and replaces a former member that had the same address',
+        `Start this node with an empty data directory and without ${terms.setting('--id')}; it then joins under a new id, and replaces a former member that had the same address`,
     );
   }
   if (holder?.role === 'spare') await confirmAdded(cluster, holder);

@@ -10,6 +10,7 @@ import {
   parseAddress,
 } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
+import { termsOf } from '../node-options/terms.ts';
 import type { StartOptions } from '../options.ts';
 import { cannotListen } from './listen.ts';
 import { othersToJoin } from './start-plan.ts';
@@ -25,7 +26,7 @@ const NOT_YET: Readonly<Record<string, string | undefined>> = {
   EADDRNOTAVAIL: 'resolves to an IP address that this host does not have',
 };
 
-type Options = Pick<StartOptions, 'address' | 'bind' | 'join' | 'signal'>;
+type Options = Pick<StartOptions, 'address' | 'bind' | 'join' | 'signal' | 'configuredBy'>;
 
 /**
  * Waits until the node's own name resolves to this host, and returns the address to listen on. Warns if other hosts
@@ -52,7 +53,7 @@ export async function listeningAddress(
         throw cannotListen(address, error);
       notice.log(
         `waiting for this node's own name: ${host} ${NOT_YET[code]} (${code}). ` +
-          `If that does not change, correct the name, or listen on all interfaces with --bind 0.0.0.0:${port}`,
+          `If that does not change, correct the name, or listen on all interfaces with ${termsOf(options).setting('--bind', `0.0.0.0:${port}`)}`,
       );
       await sleep(clock, RETRY_MS);
     }
@@ -74,10 +75,12 @@ async function bindBriefly(host: string): Promise<string> {
   return typeof bound === 'object' && bound !== null ? bound.address : host;
 }
 
-function onlyLoopback({ address, bind }: Options, ip: string): string {
+function onlyLoopback(options: Options, ip: string): string {
+  const { address, bind } = options;
   const { host, port } = parseAddress(address);
   const problem = `nodes on other hosts cannot reach this node, because it listens on the loopback address ${ip} only`;
-  if (isLoopback(host)) return `${problem}. Give --address a name of this host that they can reach`;
+  if (isLoopback(host))
+    return `${problem}. Give ${termsOf(options).setting('--address')} a name of this host that they can reach`;
   const cause = bind === undefined ? `: ${host} resolves to it, usually through /etc/hosts` : '';
-  return `${problem}${cause}. Start it with --bind 0.0.0.0:${port}`;
+  return `${problem}${cause}. Start it with ${termsOf(options).setting('--bind', `0.0.0.0:${port}`)}`;
 }

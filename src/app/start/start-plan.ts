@@ -8,6 +8,7 @@ import {
 import type { DirectoryFacts } from '../../core/node/index.ts';
 import { type Identity, readFlags, readIdentity, refuseUnfinished } from '../../host/index.ts';
 import { wasDqliteSpare } from '../compat/start/dqlite-spare.ts';
+import { termsOf } from '../node-options/terms.ts';
 import type { StartOptions } from '../options.ts';
 
 /** How a node starts: it resumes, founds or joins a cluster, waits to be added, or has lost its log ('quarantine'). */
@@ -76,14 +77,17 @@ export async function planStart(
     const id = options.id ?? member?.id;
     if (id === undefined) {
       throw ofAnotherNode(
-        `${disk.path} holds the data of a cluster that has no member at ${address}; start the node with its original --address, or with its --id`,
+        `${disk.path} holds the data of a cluster that has no member at ${address}; start the node with its original ${termsOf(options).setting('--address')}, or with its ${termsOf(options).setting('--id')}`,
       );
     }
     return { mode: 'resume', identity: { id, address }, isNew: true };
   }
   if (options.start === 'wait') {
     if (options.id === undefined)
-      throw new QuorateError('OPTIONS', "start: 'wait' (--start wait) needs the option id (--id)");
+      throw new QuorateError(
+        'OPTIONS',
+        `${termsOf(options).setting('--start', 'wait')} needs ${termsOf(options).setting('--id')}`,
+      );
     return { mode: 'wait', identity: { id: options.id, address }, isNew: true };
   }
   const mode = joins(options) ? 'join' : 'bootstrap';
@@ -127,14 +131,14 @@ function joins({ start = 'auto', join = [] }: StartOptions): boolean {
 function ofOnlyVoter(disk: Disk, known: Identity, options: StartOptions): QuorateError {
   return ofAnotherNode(
     `${disk.path} belongs to the node at ${known.address}, not ${options.address}. That node is the only voter of its cluster, so keep the directory: it may hold the only ` +
-      'copy of the data. If the address of this host has changed, start the node with --moved (moved: true), and it continues with all its data',
+      `copy of the data. If the address of this host has changed, start the node with ${termsOf(options).setting('--moved')}, and it continues with all its data`,
   );
 }
 
 function ofAnotherAddress(disk: Disk, known: Identity, options: StartOptions): QuorateError {
   return ofAnotherNode(
     `${disk.path} belongs to the node at ${known.address}, not ${options.address}, and the other members know the node by that address. To move the node, while the cluster has a ` +
-      `leader: remove the old member (${shellCommand`quorate cluster remove ${known.address} -s OTHER-MEMBER ${tlsPlaceholders(options.tls)}`}), rename ${disk.path}, and start the node with --join or --peers. Keep the old directory ` +
+      `leader: remove the old member (${shellCommand`quorate cluster remove ${known.address} -s OTHER-MEMBER ${tlsPlaceholders(options.tls)}`}), rename ${disk.path}, and start the node with ${termsOf(options).setting('--join')} or ${termsOf(options).setting('--peers')}. Keep the old directory ` +
       'until the node has rejoined the cluster and copied its data',
   );
 }

@@ -1,4 +1,5 @@
 /* The flags of `quorate start` that a node under `openDatabase` or `quorate/register` takes from environment variables. */
+
 import { existsSync } from 'node:fs';
 import process from 'node:process';
 import { QuorateError } from '../../common/base/index.ts';
@@ -8,7 +9,7 @@ import type { CredentialSource } from '../credentials/watched-credentials.ts';
 import { DECLARATIONS, readNodeOptions } from '../node-options/declarations.ts';
 import { FLAG_NAMES, type FlagNames } from '../node-options/flag-names.ts';
 import { lineSink, logFormatOf } from '../node-options/log-lines.ts';
-import { inTermsOf } from '../node-options/remedies.ts';
+import { termsOf } from '../node-options/terms.ts';
 import type { LogSink, NodeOptions } from '../options.ts';
 
 /** The options that come from variables. */
@@ -73,7 +74,7 @@ function reading<T>(variables: Variables, read: (input: CommandInput) => T): T {
     return read(inputOf(variables));
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    throw new QuorateError('OPTIONS', inTermsOf('variables', error.message));
+    throw new QuorateError('OPTIONS', error.message);
   }
 }
 
@@ -86,5 +87,5 @@ function inputOf(variables: Variables): CommandInput {
       throw new UsageError(`${variable} must be 1 or 0, not "${value}"`);
     values[flag.slice(2)] = value;
   }
-  return new CommandInput(values, [], OPTIONS);
+  return new CommandInput(values, [], OPTIONS, termsOf({ configuredBy: 'variables' }));
 }

@@ -6,6 +6,7 @@ import {
   ignore,
   messageOf,
   QuorateError,
+  settingNamed,
   waitAtMost,
 } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
@@ -64,8 +65,7 @@ const PAUSE_MS = 1_000;
 const STATUS_TIMEOUT_MS = 5_000;
 /** A closing node waits at most this long for its backup to stop, since the backup storage may hang. */
 const CLOSE_MS = 5_000;
-const NO_BACKUPS =
-  'no member is making the scheduled backups: this member is a spare and has no data to back up. Start the voters with --backup-every and --backup-to as well';
+const NO_BACKUPS = `no member is making the scheduled backups: this member is a spare and has no data to back up. Give the voters ${settingNamed('--backup-every', 'backup.everyMs')} and a destination as well`;
 const KEY_CHANGED =
   'the backup encryption key has changed, so a new backup is being made. Keep the old key until that backup is finished';
 

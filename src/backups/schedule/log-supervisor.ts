@@ -1,4 +1,4 @@
-import { messageOf, must } from '../../common/base/index.ts';
+import { messageOf, must, settingNamed } from '../../common/base/index.ts';
 import { unlessAborted } from '../../common/platform/index.ts';
 import type { ArchivedFile, LogPiece, Upload } from '../../core/node/index.ts';
 import { foldersOfCluster } from '../storage/catalogue.ts';
@@ -495,8 +495,7 @@ const NOT_CHECKED_YET =
   'writes have waited for a new backup for more than 30 s. It has just been made, and this member is checking it';
 const NOT_FOUND_HERE =
   'this member cannot find that backup, and the member that made it is no longer archiving the log';
-export const LACKS_KEY =
-  'this member lacks the encryption key of that backup; give all members the same --backup-key-file';
+export const LACKS_KEY = `this member lacks the encryption key of that backup; give all members the same ${settingNamed('--backup-key-file', 'backup.encryptionKey')}`;
 const OVERTAKEN = 'the archived log has entries that this member cannot find in its own log';
 export const NOT_COMPARABLE =
   'this member cannot compare the last archived entries with its log, because they cannot be read or were compacted away';

@@ -1,3 +1,4 @@
+import { settingNamed } from '../../common/base/index.ts';
 import type { BackupStorage } from '../storage/storage.ts';
 import { NO_PROBLEM } from './absent.ts';
 import type { Claims, LastBackup } from './claims.ts';
@@ -27,7 +28,7 @@ export class MountCheck {
     // If the backup disk is unmounted but the last backup is still found, the operator has moved the backups.
     const isMoved = isGone && last !== undefined && (await storage.folder(last.name, signal));
     if (isGone && !isMoved) {
-      return `the backup disk is no longer mounted at ${before}: mount it again. If you removed the disk on purpose, copy the newest backup into the backup directory, or choose another directory with --backup-to`;
+      return `the backup disk is no longer mounted at ${before}: mount it again. If you removed the disk on purpose, copy the newest backup into the backup directory, or choose another directory with ${settingNamed('--backup-to', 'backup.to')}`;
     }
     if (point !== this.#mountedAt) await this.#claims.recordMount(storage.url, point, signal);
     this.#mountedAt = point;

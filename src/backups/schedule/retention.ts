@@ -1,4 +1,11 @@
-import { type BackupName, ignore, messageOf, must, QuorateError } from '../../common/base/index.ts';
+import {
+  type BackupName,
+  ignore,
+  messageOf,
+  must,
+  QuorateError,
+  settingNamed,
+} from '../../common/base/index.ts';
 import {
   clustersIn,
   foldersOfCluster,
@@ -29,8 +36,7 @@ import type { BackupContext } from './make-backup.ts';
 /** Delay before the next attempt if a backup was spared, and after an error. Each lists the whole destination. */
 const SPARED_MS = 10_000;
 const RETRY_MS = 60_000;
-const UNENCRYPTED =
-  'this member writes unencrypted backups to a destination that holds encrypted ones: start it with the same --backup-key-file as the other members. If you no longer want to encrypt backups, move the encrypted ones elsewhere';
+const UNENCRYPTED = `this member writes unencrypted backups to a destination that holds encrypted ones: start it with the same ${settingNamed('--backup-key-file', 'backup.encryptionKey')} as the other members. If you no longer want to encrypt backups, move the encrypted ones elsewhere`;
 /** Matches the `-journal`, `-wal` and `-shm` files that appear if somebody opens a backup's file with SQLite. */
 const JOURNAL = /-(journal|wal|shm)$/;
 /** The files that list the others. They are removed last, so that an interrupted removal can be finished. */

@@ -9,6 +9,7 @@ import {
   isDiskFull,
   parseBackupName,
   QuorateError,
+  settingNamed,
 } from '../../common/base/index.ts';
 import {
   type DiskSpace,
@@ -277,7 +278,7 @@ export async function writeLogFile(
   if (!leavesFreeSpace(await diskSpace(directory), bytes.length)) {
     throw new QuorateError(
       'DISK_FULL',
-      `log archiving to ${directory} is paused, because the disk is nearly full and the remaining space is reserved for other data; free some space, keep fewer backups, or turn log archiving off (--backup-log off)`,
+      `log archiving to ${directory} is paused, because the disk is nearly full and the remaining space is reserved for other data; free some space, keep fewer backups, or turn log archiving off with ${settingNamed('--backup-log', 'backup.log')}`,
     );
   }
   const path = join(directory, name);

@@ -151,9 +151,6 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly profile?: ProfileReport | undefined;
 }
 
-/** How a node gets its settings: from `quorate start`, from QUORATE_ variables, or from the options of `startNode`. */
-export type ConfiguredBy = 'flags' | 'variables' | 'options';
-
 /** Facts that a node reports to the other members about its process, such as version, memory and disk space. */
 export interface NodeProfile {
   readonly version: string;

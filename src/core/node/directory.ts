@@ -7,6 +7,7 @@ import {
   type NodeId,
   type Port,
   QuorateError,
+  settingNamed,
 } from '../../common/base/index.ts';
 import { decodeConfiguration } from '../../common/cluster/index.ts';
 import type { WorkTracker } from '../../common/metrics/index.ts';
@@ -105,7 +106,7 @@ function requireReadable({ path }: Disk, { entries, firstIndex, state }: Recover
       'FORMAT_UNSUPPORTED',
       `the log in ${path} cannot be read: ${reason}. Nothing was changed. ` +
         'Start the node with the release that wrote the log, ' +
-        'or rename the data directory and start this release with --join',
+        `or rename the data directory and start this release with ${settingNamed('--join', 'join')}`,
       { cause },
     );
   }

@@ -1,5 +1,5 @@
 import type { StatusReport } from '../../client/index.ts';
-import { shellCommand } from '../../common/base/index.ts';
+import { shellCommand, type Terms } from '../../common/base/index.ts';
 import type { MemberHealth } from '../availability.ts';
 
 /*
@@ -18,12 +18,13 @@ export interface DowngradeProgress {
 export function downgradeProgress(
   members: readonly MemberHealth[],
   states: readonly StatusReport[],
+  terms: Terms,
 ): DowngradeProgress | undefined {
   const stateOf = ({ id }: MemberHealth) => states.find((each) => each.id === id)?.logDowngrade;
   if (members.every((member) => (stateOf(member) ?? 'off') === 'off')) return undefined;
   const servers = members.map(({ address }) => address).join();
   const waitingFor = members.flatMap(
-    (member) => obstacleOf(member, stateOf(member), servers) ?? [],
+    (member) => obstacleOf(member, stateOf(member), servers, terms) ?? [],
   );
   return { done: waitingFor.length === 0, waitingFor };
 }
@@ -32,9 +33,10 @@ function obstacleOf(
   { address, role, answers }: MemberHealth,
   state: StatusReport['logDowngrade'],
   servers: string,
+  terms: Terms,
 ): string | undefined {
   if (!answers) return `${address} does not answer`;
-  if (state === 'off') return `${address} runs without --raft-log-format 1`;
+  if (state === 'off') return `${address} runs without ${terms.setting('--raft-log-format', '1')}`;
   if (state !== 'pending') return undefined;
   if (role !== 'spare')
     return `${address} is converting its log, or waits for the backup that follows`;

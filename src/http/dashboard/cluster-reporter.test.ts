@@ -1,6 +1,12 @@
 import { expect, test } from 'vitest';
 import { TestClock } from '../../../test/fakes/test-clock.ts';
-import { logIndex, QuorateError, term, tlsPlaceholders } from '../../common/base/index.ts';
+import {
+  FLAG_TERMS,
+  logIndex,
+  QuorateError,
+  term,
+  tlsPlaceholders,
+} from '../../common/base/index.ts';
 import { ALL_RIGHTS } from '../../common/rights/index.ts';
 import type { ClusterReport } from '../../dashboard/public.ts';
 import type { HttpContext } from '../http-context.ts';
@@ -29,7 +35,7 @@ async function report(measured: object, reported: object = {}): Promise<ClusterR
     clock: new TestClock(),
     nodeAddress: () => OWN,
     tlsFlags: tlsPlaceholders({}),
-    inOwnTerms: (message) => message,
+    terms: FLAG_TERMS,
     startingWork: async () => undefined,
   };
   const context: object = {

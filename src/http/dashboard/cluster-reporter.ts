@@ -72,12 +72,11 @@ async function reportCluster(context: HttpContext): Promise<SharedReport> {
     address === nodeAddress() ? undefined : await startingWork(address);
   const replies = await askMembers(timed, addresses, starting);
   const asked = await withLeaderContacts(cluster, replies, clock);
-  const health = assessCluster(asked);
+  const health = assessCluster(asked, context.terms);
   const { ok, writes, isBlocked, isUnknown, summary, backup, warnings } = health;
   const states = statusReportsOf(asked.answers.values());
   const databases = new Set(states.flatMap((state) => state.databases));
-  const complete = (text: string): string =>
-    context.inOwnTerms(withTlsFlags(text, context.tlsFlags));
+  const complete = (text: string): string => withTlsFlags(text, context.tlsFlags);
   const reports = health.members.map((member): MemberReport => {
     const state = states.find((each) => each.address === member.address);
     return {

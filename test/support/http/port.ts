@@ -4,6 +4,7 @@ import { WebSocket } from 'ws';
 import { type Client, type Cluster, createClient } from '../../../src/client/index.ts';
 import {
   type Clock,
+  FLAG_TERMS,
   LIMITS,
   type Limits,
   type LogLevel,
@@ -114,7 +115,7 @@ export class TestPort {
       pageFile: (name) => readFileSync(new URL(name, PAGE)),
       nodeAddress: () => node.listening,
       tlsFlags: [],
-      inOwnTerms: (message) => message,
+      terms: FLAG_TERMS,
       startingWork: async () => undefined,
       ...options,
     });

@@ -1,3 +1,4 @@
+import { settingNamed } from '../text/terms.ts';
 import { isError } from '../value-kinds.ts';
 
 /**
@@ -18,7 +19,7 @@ interface SystemError {
 
 const SHORT_OF_MEMORY: SystemError = {
   kind: 'passing',
-  advice: 'The host is short of memory: add memory, or lower --memory (memoryBytes)',
+  advice: `The host is short of memory: add memory, or lower ${settingNamed('--memory', 'memoryBytes')}`,
 };
 const FORBIDDEN: SystemError = {
   kind: 'fatal',

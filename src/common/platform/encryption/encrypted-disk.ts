@@ -7,6 +7,7 @@ import {
   type FileInfo,
   ignoreMissing,
   type OpenMode,
+  settingNamed,
 } from '../../base/index.ts';
 import { EncryptedFile, sizeOfContent } from './encrypted-file.ts';
 import { FileCipher, HEADER_BYTES, keyIdIn, SEALED_BYTES } from './file-cipher.ts';
@@ -130,8 +131,7 @@ export async function withKeys(
     if (!isGiven) return disk;
     if (!(await disk.list()).some(({ name }) => DATA.test(name)))
       return new EncryptedDisk(disk, keys);
-    const remedy =
-      'omit the key, or start the node with --encrypt (encrypt: true) to encrypt its data';
+    const remedy = `omit the key, or start the node with ${settingNamed('--encrypt', 'encrypt: true')} to encrypt its data`;
     throw new DiskError('ENOKEY', `${disk.path} is not encrypted, but a key was given: ${remedy}`);
   }
   // If the directory's encryption marker file is damaged, accept the key: opening the other files will check it.
@@ -165,7 +165,7 @@ function missingKey(path: string, needed: string | undefined, keys: readonly Fil
   const given = keys.map(({ id }) => id).join(' and ');
   return new DiskError(
     'ENOKEY',
-    `${path} is ${encrypted}, but ${given === '' ? 'no key was given' : `the given key is ${given}`}: pass the right key (--key-file, or encryptionKey). If the key is lost, nobody ` +
+    `${path} is ${encrypted}, but ${given === '' ? 'no key was given' : `the given key is ${given}`}: pass the right key in ${settingNamed('--key-file', 'encryptionKey')}. If the key is lost, nobody ` +
       'can read this directory, but a cluster member can rejoin with a new directory and copy all data from the other members (docs/operate/lost-key.md)',
   );
 }

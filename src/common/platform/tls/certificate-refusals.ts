@@ -1,4 +1,4 @@
-import { CLOSED_AFTER_HANDSHAKE, QuorateError } from '../../base/index.ts';
+import { CLOSED_AFTER_HANDSHAKE, QuorateError, settingNamed } from '../../base/index.ts';
 import { tlsReason } from './credentials.ts';
 
 /** Servers check our certificate at once, so a connection that lasted longer than this closed for another reason. */
@@ -55,7 +55,7 @@ export class CertificateRefusals {
         : closedAfterHandshake(address, reason);
     if (!hasAlert && (count < CLOSES_FOR_REFUSAL || this.#accepting.has(address))) return cause;
     if (!this.#hasCertificate) {
-      const text = `${address} demands a client certificate, and does not accept tokens: start that node with --accept-tokens (acceptTokens: true), and upgrade it if it does not know this option`;
+      const text = `${address} demands a client certificate, and does not accept tokens: start that node with ${settingNamed('--accept-tokens', 'acceptTokens: true')}, and upgrade it if it does not know this option`;
       return new QuorateError('TLS_REFUSED', text, { cause });
     }
     const detail = hasAlert

@@ -38,7 +38,7 @@ export class LiveCredentials {
     if (Date.now() < next.validFrom) throw refuse(`is not valid before ${time(next.validFrom)}`);
     if (this.#current.trustsItself && !next.trustsItself) {
       throw refuse(
-        'is not trusted by tls.ca (--ca): add the certificate or its CA to tls.ca on all nodes',
+        'is not trusted by tls.ca (--ca, QUORATE_CA): add the certificate or its CA to tls.ca on all nodes',
       );
     }
     return next;

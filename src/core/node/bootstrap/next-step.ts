@@ -1,4 +1,10 @@
-import { type NodeId, sameAddress, shellCommand } from '../../../common/base/index.ts';
+import {
+  FLAG_TERMS,
+  type NodeId,
+  sameAddress,
+  shellCommand,
+  type Terms,
+} from '../../../common/base/index.ts';
 import type { BootstrapReport } from '../../../common/metrics/index.ts';
 
 /** What a node on the peer list has answered. */
@@ -42,7 +48,10 @@ export type BootstrapStep =
  * Decides what an empty node does, given the answers of all nodes on its peer list, itself included. There must never be
  * a second cluster (M27). The founder is the node whose address sorts first, so the order of the list does not matter.
  */
-export function nextStep(answers: ReadonlyMap<string, PeerAnswer>): BootstrapStep {
+export function nextStep(
+  answers: ReadonlyMap<string, PeerAnswer>,
+  terms: Terms = FLAG_TERMS,
+): BootstrapStep {
   // Accepting a node that has data keeps the empty ones from creating a cluster, even if that data is lost.
   const [member] = ofKind(answers, 'member');
   if (member !== undefined) return { kind: 'join', founder: member.id };
@@ -53,22 +62,24 @@ export function nextStep(answers: ReadonlyMap<string, PeerAnswer>): BootstrapSte
     return { kind: 'wait', reason, founder: held[0].id };
   }
   const silent = ofKind(answers, 'silent');
-  if (silent.length > 0) return wait(allMustAnswer(silent));
+  if (silent.length > 0) return wait(allMustAnswer(silent, terms));
   const peers = [...answers.keys()];
   const empty = ofKind(answers, 'empty');
   for (const { asked, address, bootstrap } of empty) {
     if (!sameAddress(asked, address)) {
       return wait(
-        `the node at ${asked} was started with --address ${address}. ` +
-          'Spell its address the same way in --address and --peers',
+        `the node at ${asked} was started with ${terms.setting('--address', address)}. ` +
+          `Spell its address the same way in ${terms.setting('--address')} and ${terms.setting('--peers')}`,
       );
     }
     if (bootstrap === undefined) {
-      return wait(`${asked} is still starting, or was started without its own address in --peers`);
+      return wait(
+        `${asked} is still starting, or was started without its own address in ${terms.setting('--peers')}`,
+      );
     }
     if (!isSameList(bootstrap.peers, peers)) {
       return wait(
-        `${asked} does not have the same --peers list. Start all nodes with ${shellCommand`--peers ${peers.join()}`}`,
+        `${asked} does not have the same ${terms.setting('--peers')} list. Start all nodes with ${terms.setting('--peers', shellCommand`${peers.join()}`)}`,
       );
     }
   }
@@ -83,6 +94,7 @@ export function nextHeldStep(
   answers: ReadonlyMap<string, PeerAnswer>,
   id: NodeId,
   hold: Hold,
+  terms: Terms = FLAG_TERMS,
 ): BootstrapStep {
   // A node that has led may have added the spare itself, and lost that entry in a crash.
   const members = ofKind(answers, 'member').filter(
@@ -93,7 +105,7 @@ export function nextHeldStep(
   if (rivals.length > 0) return wait(severalClusters(`this node and ${addressesOf(rivals)}`));
   if (hold === 'alone') return { kind: 'resume' };
   const silent = ofKind(answers, 'silent');
-  if (silent.length > 0) return wait(`${noAnswer(silent)}. ${RESTORED_NEEDS_ALL}`);
+  if (silent.length > 0) return wait(`${noAnswer(silent)}. ${restoredNeedsAll(terms)}`);
   return accept(id, ofKind(answers, 'empty'));
 }
 
@@ -126,9 +138,9 @@ function noAnswer(silent: readonly Asked<'silent'>[]): string {
   return `no answer from ${silent.map(({ asked, reason }) => `${asked} (${reason})`).join(', ')}`;
 }
 
-const RESTORED_NEEDS_ALL =
-  'This node was restored from a backup, and accepts no writes until every node on the --peers list answers, because another one may have been restored too. ' +
-  'Start those nodes with empty data directories. If that is not possible, start this node once with only its own address in --peers';
+const restoredNeedsAll = (terms: Terms): string =>
+  `This node was restored from a backup, and accepts no writes until every node on the ${terms.setting('--peers')} list answers, because another one may have been restored too. ` +
+  `Start those nodes with empty data directories. If that is not possible, start this node once with only its own address in ${terms.setting('--peers')}`;
 
 function severalClusters(nodes: string): string {
   return (
@@ -146,8 +158,8 @@ function otherCluster(addresses: string): string {
   );
 }
 
-function allMustAnswer(silent: readonly Asked<'silent'>[]): string {
-  return `${noAnswer(silent)}. A new cluster is created only when every node on the --peers list answers; an existing one is joined as soon as a member answers`;
+function allMustAnswer(silent: readonly Asked<'silent'>[], terms: Terms): string {
+  return `${noAnswer(silent)}. A new cluster is created only when every node on the ${terms.setting('--peers')} list answers; an existing one is joined as soon as a member answers`;
 }
 
 function dataLost(founderAddress: string): string {

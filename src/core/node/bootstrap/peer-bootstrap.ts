@@ -1,12 +1,14 @@
 import {
   type Clock,
   type Disk,
+  FLAG_TERMS,
   type Logger,
   type NodeId,
   Notice,
   QuorateError,
   raceAgainst,
   sameAddress,
+  type Terms,
   withResolvers,
 } from '../../../common/base/index.ts';
 import { loadFounder, storeFounder } from '../../log/index.ts';
@@ -36,6 +38,7 @@ export interface PeerBootstrapOptions {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly log: Logger;
+  readonly terms?: Terms | undefined;
   /** Addresses of all nodes of the new cluster, including this node's. */
   readonly peers: readonly string[];
   /** Asks another node for its state. Never rejects. */
@@ -142,7 +145,9 @@ export class PeerBootstrap {
     }
     const answers = await raceAgainst(this.#askAll(), this.ended);
     if (answers === undefined) return 'again';
-    const step = hold === undefined ? nextStep(answers) : nextHeldStep(answers, id, hold);
+    const { terms = FLAG_TERMS } = this.#options;
+    const step =
+      hold === undefined ? nextStep(answers, terms) : nextHeldStep(answers, id, hold, terms);
     if (step.kind === 'resume') {
       node.bootstrap();
       return 'resumed';
@@ -161,7 +166,7 @@ export class PeerBootstrap {
     if (step.ids !== emptyBefore) this.#answeredSince = clock.now();
     if (step.undecided.length > 0) {
       const isLate = clock.now() - this.#answeredSince >= UNDECIDED_MS;
-      return isLate ? { reason: notReached(step.undecided, address) } : 'again';
+      return isLate ? { reason: notReached(step.undecided, address, terms) } : 'again';
     }
     if (step.ids !== emptyBefore || step.founder !== id) return 'again';
     await this.#start();
@@ -240,10 +245,10 @@ export function markAsFormerMember(disk: Disk, formerId: NodeId): Promise<void> 
   return storeFounder(disk, formerId);
 }
 
-function notReached(undecided: readonly string[], own: string): string {
+function notReached(undecided: readonly string[], own: string, terms: Terms): string {
   return (
     `all peers answer this node, but ${undecided.join(', ')} cannot reach all of them, or cannot write to disk. ` +
-    `Check that other hosts can connect to ${own}, and that all nodes have the same --peers list`
+    `Check that other hosts can connect to ${own}, and that all nodes have the same ${terms.setting('--peers')} list`
   );
 }
 

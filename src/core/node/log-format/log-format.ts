@@ -1,4 +1,4 @@
-import { TaskQueue } from '../../../common/base/index.ts';
+import { FLAG_TERMS, TaskQueue, type Terms } from '../../../common/base/index.ts';
 import {
   ABILITIES,
   ALLOWS_FORMAT_2,
@@ -22,10 +22,10 @@ const CLOCK_BEHIND_MS = 60_000;
 /** The commit time of an entry has 48 bits. */
 const COMMIT_MS_MAX = 2 ** 48 - 1;
 
-const CLOCK_BEHIND =
+const clockBehind = (terms: Terms = FLAG_TERMS): string =>
   "this host's clock is behind the commit time of an earlier write. Until it catches up, new writes get that same time, " +
   'so a point-in-time recovery cannot tell them apart. Check the clocks of all hosts. If a clock was far ahead, ' +
-  'run all nodes once with --raft-log-format 1, which makes them forget that time';
+  `run all nodes once with ${terms.setting('--raft-log-format', '1')}, which makes them forget that time`;
 
 interface FormatNode extends NodeContext {
   readonly otherMembers: OtherMembers;
@@ -107,7 +107,8 @@ export class LogFormat {
     this.#lastWallMs = nowMs;
     this.#lastStampedAt = now;
     this.#proposedMs = Math.min(Math.max(shownMs, this.#proposedMs, this.commitMs), COMMIT_MS_MAX);
-    if (nowMs < this.#proposedMs - CLOCK_BEHIND_MS) this.#node.notice.log(CLOCK_BEHIND);
+    if (nowMs < this.#proposedMs - CLOCK_BEHIND_MS)
+      this.#node.notice.log(clockBehind(this.#node.options.terms));
     stampCommitTime(command, this.#proposedMs);
     return true;
   }

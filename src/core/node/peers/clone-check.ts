@@ -1,4 +1,4 @@
-import { type Member, QuorateError, sameAddress } from '../../../common/base/index.ts';
+import { FLAG_TERMS, type Member, QuorateError, sameAddress } from '../../../common/base/index.ts';
 import { loadStarts } from '../../log/index.ts';
 import type { NodePlatform } from '../options.ts';
 import { probePeer } from './probe.ts';
@@ -12,7 +12,7 @@ const ASK_MS = 2_000;
  * if the member still runs at its old address, and DISK_FAILED.
  */
 export async function checkNotCloned(
-  { disk, network, clock }: NodePlatform,
+  { disk, network, clock, terms = FLAG_TERMS }: NodePlatform,
   own: Pick<Member, 'id' | 'address'>,
   members: readonly Member[],
 ): Promise<void> {
@@ -30,6 +30,6 @@ export async function checkNotCloned(
   throw new QuorateError(
     'DIRECTORY_OF_ANOTHER_NODE',
     `this data directory is a copy of the directory of member ${id}, which is running at ${address}. ` +
-      'To add this host as a new member, start the node with an empty data directory and --join',
+      `To add this host as a new member, start the node with an empty data directory and ${terms.setting('--join')}`,
   );
 }

@@ -1,9 +1,11 @@
 import {
   ByteWriter,
+  FLAG_TERMS,
   hexadecimal,
   type NodeId,
   randomId,
   shellCommand,
+  type Terms,
 } from '../../../common/base/index.ts';
 import { CLUSTER_NAMES, type WhoResponse } from '../../../common/wire/index.ts';
 import { storeClusterName } from '../../log/index.ts';
@@ -54,7 +56,11 @@ export class ClusterName {
     if (this.differs(answer.cluster)) {
       // Log a node of another cluster here only if it uses a member's id. `IncomingStream` logs any other such node.
       if (this.isForeign(answer.id)) {
-        notice.log(foreignMember(answer, address, options.address), undefined, 'error');
+        notice.log(
+          foreignMember(answer, address, options.address, options.terms),
+          undefined,
+          'error',
+        );
       }
       return false;
     }
@@ -120,10 +126,15 @@ export class ClusterName {
   }
 }
 
-function foreignMember({ id, cluster }: WhoResponse, address: string, own: string): string {
+function foreignMember(
+  { id, cluster }: WhoResponse,
+  address: string,
+  own: string,
+  terms: Terms = FLAG_TERMS,
+): string {
   return (
     `the node at ${address} has the id of member ${id} but belongs to another cluster (${cluster}), ` +
     'so this node exchanges no data with it. If it is meant to replace that member, ' +
-    `start it with an empty data directory and --join. Otherwise remove the member: ${shellCommand`quorate cluster remove ${String(id)} -s ${own}`}`
+    `start it with an empty data directory and ${terms.setting('--join')}. Otherwise remove the member: ${shellCommand`quorate cluster remove ${String(id)} -s ${own}`}`
   );
 }

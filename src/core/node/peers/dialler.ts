@@ -1,4 +1,9 @@
-import { type Connection, type NodeId, shellCommand } from '../../../common/base/index.ts';
+import {
+  type Connection,
+  FLAG_TERMS,
+  type NodeId,
+  shellCommand,
+} from '../../../common/base/index.ts';
 import { encodeClientRequest, encodeRaftConnect } from '../../../common/wire/index.ts';
 import type { ClusterName } from './cluster-name.ts';
 import type { AskingNode, OtherMembers } from './other-members.ts';
@@ -90,9 +95,10 @@ export class PeerDialler {
   }
 
   #warn(id: NodeId, address: string, found: NodeId): boolean {
+    const { terms = FLAG_TERMS } = this.#node.options;
     return this.#node.notice.log(
       `node ${found} answers at ${address}, the address of member ${id}, so this node sends nothing there. ` +
-        'If that member lost its data directory and the new node was started with --join or --peers, ' +
+        `If that member lost its data directory and the new node was started with ${terms.setting('--join')} or ${terms.setting('--peers')}, ` +
         'the new node replaces it automatically. If the address now belongs to another cluster, remove the member: ' +
         shellCommand`quorate cluster remove ${String(id)} -s ${this.#node.options.address}`,
     );

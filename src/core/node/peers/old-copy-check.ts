@@ -4,6 +4,7 @@ import {
   type NodeId,
   sameAddress,
   setNewest,
+  settingNamed,
   type Timer,
 } from '../../../common/base/index.ts';
 import type { WhoRequest, WhoResponse } from '../../../common/wire/index.ts';
@@ -18,7 +19,7 @@ const ASK_MS = 1_000;
 const ASKERS = 1_000;
 
 const REJOIN_ADVICE =
-  'stop this node, and start it on a new, empty data directory, with --join and the addresses of other members. ' +
+  `stop this node, and start it on a new, empty data directory, with ${settingNamed('--join', 'join')} and the addresses of other members. ` +
   'It then joins under a new id, and its old id is removed';
 const LOST_MEMBER_ADVICE = `If one of them is permanently lost, remove it from the cluster. Alternatively, ${REJOIN_ADVICE}`;
 const WAS_ONLY_VOTER =
@@ -298,7 +299,7 @@ export class OldCopyCheck {
           `${LOST_MEMBER_ADVICE}`
         : `this node is quarantined, because the cluster lists it at another address (${listed}), ` +
           'so it may be a clone of the member there. ' +
-          'Start it at that address, or on a new, empty data directory with --join';
+          `Start it at that address, or on a new, empty data directory with ${settingNamed('--join', 'join')}`;
     notice.log(raft.isOnlyVoter ? WAS_ONLY_VOTER : text, { id });
   }
 

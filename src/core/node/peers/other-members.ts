@@ -1,5 +1,6 @@
 import {
   count,
+  FLAG_TERMS,
   type Member,
   type NodeId,
   objectOf,
@@ -319,11 +320,12 @@ export class OtherMembers {
     // Silence proves nothing: a slow or frozen Quorate node does not answer either.
     const isNewC = make === 'c' && before !== 'c';
     if (!isNewC || role !== 'voter' || electionTimeoutMs >= TIMEOUT_WITH_C_MIN_MS) return;
+    const { terms = FLAG_TERMS } = this.#node.options;
     logger(
       'warn',
       'a voter runs C dqlite. As leader it would send a heartbeat only every 500 ms, ' +
         `so this node's election timeout of ${electionTimeoutMs} ms is too short. ` +
-        'Start this node with --election-timeout 3000 and --heartbeat 500',
+        `Start this node with ${terms.setting('--election-timeout', '3000')} and ${terms.setting('--heartbeat', '500')}`,
       { id, address },
     );
   }

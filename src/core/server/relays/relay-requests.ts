@@ -1,4 +1,9 @@
-import { type Connection, type NodeId, sameAddress } from '../../../common/base/index.ts';
+import {
+  type Connection,
+  type NodeId,
+  sameAddress,
+  settingNamed,
+} from '../../../common/base/index.ts';
 import type { RelayRequest } from '../../../common/wire/index.ts';
 import { Relay, type RelayHost } from './relay.ts';
 import {
@@ -11,7 +16,7 @@ import {
 import { RelayedConnection } from './relayed-connection.ts';
 
 const NO_TOKENS = cannotRelay(
-  'it does not accept tokens: start it with --accept-tokens (acceptTokens: true)',
+  `it does not accept tokens: start it with ${settingNamed('--accept-tokens', 'acceptTokens: true')}`,
 );
 
 export interface RelayRequestsHost extends RelayHost {
