@@ -9,6 +9,8 @@ export interface RequestFailure extends Omit<QuorateErrorOptions, 'cause'> {
   readonly retryable: boolean;
   /** The statement at which a concurrent transaction has conflicted, with its literals. It stays in the node. */
   readonly conflictingSql?: string | undefined;
+  /** Set if the statement has failed at an unknown name in double quotes. It stays in the node. */
+  readonly isUnknownQuotedName?: true;
 }
 
 export function failure(
@@ -35,5 +37,6 @@ export function failureOf(error: unknown): RequestFailure {
     outcome,
     leader,
     ...('conflictingSql' in error && { conflictingSql: `${error.conflictingSql}` }),
+    ...('isUnknownQuotedName' in error && { isUnknownQuotedName: true }),
   };
 }

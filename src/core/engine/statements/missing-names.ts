@@ -12,7 +12,9 @@ const MISSING = 'no such column: ';
 const DOUBLE_QUOTE = 34;
 
 /** A name in double quotes that does not exist. A build of SQLite with its default options takes it for a string. */
-export class UnknownQuotedName extends QuorateError {}
+export class UnknownQuotedName extends QuorateError {
+  readonly isUnknownQuotedName = true;
+}
 
 /** Adds SQLite's hint "should this be a string literal" to a "no such column" error about a double-quoted name. */
 export function asMissingName(error: unknown, sql: Uint8Array): unknown {

@@ -14,12 +14,7 @@ import {
   schemaScript,
 } from '../../../common/migration-rules/index.ts';
 import { firstKeyword, type Rename, splitStatements } from '../../../common/sql/index.ts';
-import {
-  type Connection,
-  type DoubleQuotes,
-  type InternalSql,
-  UnknownQuotedName,
-} from '../../engine/index.ts';
+import type { Connection, DoubleQuotes, InternalSql } from '../../engine/index.ts';
 import { type BatchReport, type RangeChange, runBackfill, runStep } from './backfill.ts';
 import { type Catalog, type ForeignKey, readCatalog } from './catalog.ts';
 import { EmptiedColumns } from './checks/emptied-columns.ts';
@@ -271,9 +266,8 @@ export class SchemaTransaction {
     this.#emptiedColumns.prepareFor(statement);
   }
 
-  /** Notes the error of one of the function's statements, and returns advice to add to its message. */
-  noteFailure(error: unknown): string | undefined {
-    this.endedAtQuotedName = error instanceof UnknownQuotedName;
+  /** Returns what to add to the error of the function's latest statement, if anything. */
+  adviceOn(error: unknown): string | undefined {
     return this.#keys.adviceOn(error);
   }
 
