@@ -25,3 +25,8 @@ test('a seed gives the same run again, and leaves the thresholds as they were', 
   expect(await runSeed({ ...options, seed: 9403335 })).toEqual(first);
   for (const { value, usual } of Object.values(THRESHOLDS)) expect(value).toBe(usual);
 });
+
+test('HELD: a transaction that is rolled back while its first request is queued leaves no stream', async () => {
+  const report = await runSeed({ ...options, seed: 155000271, hours: 0.01 });
+  expect(report.acknowledged).toBeGreaterThan(10);
+});

@@ -43,6 +43,7 @@ export class ExtensionStream implements LinkStream {
   #isDraft = false;
   #opening: Promise<QuorateError | undefined> | undefined;
   #closed = false;
+  #hasSentClose = false;
   /** The request that was sent last on this stream, until it is answered. */
   #last: Exchange | undefined;
   #stateAfterLast: StreamState | undefined;
@@ -117,6 +118,9 @@ export class ExtensionStream implements LinkStream {
       return await (mayLend ? this.#runLending(run, call) : this.endpoint.run(run, call, this));
     } catch (error) {
       throw (await this.#opening) ?? error;
+    } finally {
+      // A first request that was queued at the time of `close` has opened the stream since.
+      if (this.#closed) this.#sendClose();
     }
   }
 
@@ -145,6 +149,12 @@ export class ExtensionStream implements LinkStream {
   close(): void {
     if (this.closed) return;
     this.#closed = true;
-    if (this.#opening !== undefined) this.endpoint.closeStream(this.id);
+    this.#sendClose();
+  }
+
+  #sendClose(): void {
+    if (this.#opening === undefined || this.#hasSentClose) return;
+    this.#hasSentClose = true;
+    this.endpoint.closeStream(this.id);
   }
 }
