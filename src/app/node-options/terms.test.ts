@@ -36,6 +36,7 @@ test('a flag that only a later release knows stays as it is', () => {
 });
 
 test("a user's text that looks like a flag is not renamed", () => {
-  const options = { dir: '~/--keep', address: '127.0.0.1:9001' };
-  expect(() => checkedOptions(options, 'variables')).toThrow(/^QUORATE_DIR .*--keep/);
+  const backup = { to: '/srv/--keep/backups', everyMs: 3_600_000 };
+  const options = { dir: '/srv/--keep', address: '127.0.0.1:9001', backup };
+  expect(() => checkedOptions(options, 'variables')).toThrow('the data directory /srv/--keep,');
 });
