@@ -5,13 +5,13 @@ import {
   notReady,
   QuorateError,
   type Readiness,
+  termsOf,
   tlsPlaceholders,
 } from '../common/base/index.ts';
 import { type NodeMeasurements, SharedRequest } from '../common/metrics/index.ts';
 import { type LiveCredentials, systemClock } from '../common/platform/index.ts';
 import { shippedFile } from '../host/index.ts';
 import type { HttpServer } from '../http/index.ts';
-import { termsOf } from './node-options/terms.ts';
 import type { QuorateNode, StartOptions } from './options.ts';
 import { startingWork } from './start/starting-answer.ts';
 

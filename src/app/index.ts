@@ -33,7 +33,7 @@ export { RoleManager } from './members/role-manager.ts';
 export { DEFAULT_DIRECTORY, readNodeOptions } from './node-options/declarations.ts';
 export { flagsIn } from './node-options/flags.ts';
 export { lineSink, logFormatOf } from './node-options/log-lines.ts';
-export { termsOf } from './node-options/terms.ts';
+export { namingFor } from './node-options/naming.ts';
 export { storedTokens } from './node-server/stored-tokens.ts';
 export { openConfiguredClient } from './open/configured-client.ts';
 export { startConfiguredNode, takeOverNode } from './open/configured-node.ts';

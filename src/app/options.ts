@@ -15,6 +15,7 @@ import type {
   LogIndex,
   LogRecord,
   Member,
+  Naming,
   NodeId,
   Readiness,
   Term,
@@ -160,7 +161,7 @@ export interface NodeOptions {
 /** The options as `startNode` uses them internally: one type for `NodeOptions` and `TemporaryNodeOptions`. */
 export interface StartOptions extends Omit<NodeOptions, 'temporary'> {
   /** Decides how the node's messages name a setting. */
-  readonly configuredBy?: 'flags' | 'variables' | 'options' | undefined;
+  readonly naming?: Naming | undefined;
   readonly temporary?: boolean | undefined;
 }
 

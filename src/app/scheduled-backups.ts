@@ -13,9 +13,8 @@ import {
   watchArchive,
 } from '../backups/index.ts';
 import type { Client } from '../client/index.ts';
-import { type Logger, messageOf, shellCommand } from '../common/base/index.ts';
+import { type Logger, messageOf, shellCommand, termsOf } from '../common/base/index.ts';
 import { timeLimit, unlessAborted } from '../common/platform/index.ts';
-import { termsOf } from './node-options/terms.ts';
 import { refuseCleartext } from './option-checks/check-options.ts';
 import type { BackupSchedule, StartOptions } from './options.ts';
 import type { BootstrapVeto } from './start/peers.ts';

@@ -65,7 +65,7 @@ export class Measurements {
       certificateEndsAt: certificate?.validTo,
       encryptionKeyId: encryptionKey === undefined ? '' : parseFileKeys(encryptionKey)[0].id,
       startFlags: startFlagsOf(options),
-      configuredBy: options.configuredBy,
+      configuredBy: options.naming?.configuredBy,
       sharedSettings: sharedSettingsOf(options),
       wantedRoles: wantedRoles(roles),
       dashboard: dashboardOf(options),

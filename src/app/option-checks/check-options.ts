@@ -4,16 +4,18 @@ import {
   type ConfiguredBy,
   isLoopback,
   LIMITS,
+  type Naming,
   parseAddress,
   QuorateError,
   sameAddress,
   type Terms,
+  termsOf,
 } from '../../common/base/index.ts';
 import { parseFileKeys } from '../../common/platform/index.ts';
 import { timersOf } from '../../core/node/index.ts';
 import { checkReachable } from '../../host/index.ts';
 import type { HttpOptions } from '../../http/public.ts';
-import { termsOf } from '../node-options/terms.ts';
+import { namingFor } from '../node-options/naming.ts';
 import type { AnyNodeOptions, BackupSchedule, StartOptions } from '../options.ts';
 import { checkOptionTypes } from './option-rules.ts';
 import { checkReplicaOptions } from './replica-rules.ts';
@@ -26,9 +28,12 @@ export const ANY_PORT = '127.0.0.1:0';
  * Returns complete options. Throws QuorateError INVALID_ARGUMENT, BAD_ADDRESS, INSECURE or OPTIONS for options with
  * which no node can run.
  */
-export function checkedOptions(given: AnyNodeOptions, configuredBy?: ConfiguredBy): StartOptions {
+export function checkedOptions(
+  given: AnyNodeOptions,
+  configuredBy: ConfiguredBy = 'flags',
+): StartOptions {
   checkOptionTypes(given);
-  const options = withDefaults(given, configuredBy);
+  const options = withDefaults(given, namingFor(configuredBy));
   const terms = termsOf(options);
   if (!(options.temporary || options.replica) || options.address !== ANY_PORT)
     checkReachable(options.address, 'address');
@@ -89,13 +94,12 @@ export function checkExposure(options: StartOptions): void {
   );
 }
 
-function withDefaults(given: AnyNodeOptions, configuredBy: ConfiguredBy | undefined): StartOptions {
+function withDefaults(given: AnyNodeOptions, naming: Naming): StartOptions {
   const { address = ANY_PORT } = given;
-  if (given.temporary === true)
-    return { ...given, configuredBy, dir: 'memory', address, threads: false };
+  if (given.temporary === true) return { ...given, naming, dir: 'memory', address, threads: false };
   const options = withPeers({
     ...given,
-    configuredBy,
+    naming,
     address,
     dir: given.dir ?? systemTemporaryRoot(),
   });

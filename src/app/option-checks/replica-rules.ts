@@ -1,6 +1,5 @@
-import { QuorateError, sameAddress } from '../../common/base/index.ts';
+import { QuorateError, sameAddress, termsOf } from '../../common/base/index.ts';
 import { isNode } from '../../common/platform/index.ts';
-import { termsOf } from '../node-options/terms.ts';
 import { isObject } from '../node-options/value-rules.ts';
 import type { StartOptions } from '../options.ts';
 

@@ -8,9 +8,9 @@ import {
   type Logger,
   Notice,
   parseAddress,
+  termsOf,
 } from '../../common/base/index.ts';
 import { sleep } from '../../common/platform/index.ts';
-import { termsOf } from '../node-options/terms.ts';
 import type { StartOptions } from '../options.ts';
 import { cannotListen } from './listen.ts';
 import { othersToJoin } from './start-plan.ts';
@@ -26,7 +26,7 @@ const NOT_YET: Readonly<Record<string, string | undefined>> = {
   EADDRNOTAVAIL: 'resolves to an IP address that this host does not have',
 };
 
-type Options = Pick<StartOptions, 'address' | 'bind' | 'join' | 'signal' | 'configuredBy'>;
+type Options = Pick<StartOptions, 'address' | 'bind' | 'join' | 'signal' | 'naming'>;
 
 /**
  * Waits until the node's own name resolves to this host, and returns the address to listen on. Warns if other hosts

@@ -3,12 +3,12 @@ import {
   QuorateError,
   sameAddress,
   shellCommand,
+  termsOf,
   tlsPlaceholders,
 } from '../../common/base/index.ts';
 import type { DirectoryFacts } from '../../core/node/index.ts';
 import { type Identity, readFlags, readIdentity, refuseUnfinished } from '../../host/index.ts';
 import { wasDqliteSpare } from '../compat/start/dqlite-spare.ts';
-import { termsOf } from '../node-options/terms.ts';
 import type { StartOptions } from '../options.ts';
 
 /** How a node starts: it resumes, founds or joins a cluster, waits to be added, or has lost its log ('quarantine'). */

@@ -2,14 +2,14 @@
 
 import { existsSync } from 'node:fs';
 import process from 'node:process';
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, Terms } from '../../common/base/index.ts';
 import { CommandInput, encryptionKeyOf, type Options, UsageError } from '../../settings/index.ts';
 import { credentialSources } from '../credentials/credential-files.ts';
 import type { CredentialSource } from '../credentials/watched-credentials.ts';
 import { DECLARATIONS, readNodeOptions } from '../node-options/declarations.ts';
 import { FLAG_NAMES, type FlagNames } from '../node-options/flag-names.ts';
 import { lineSink, logFormatOf } from '../node-options/log-lines.ts';
-import { termsOf } from '../node-options/terms.ts';
+import { namingFor } from '../node-options/naming.ts';
 import type { LogSink, NodeOptions } from '../options.ts';
 
 /** The options that come from variables. */
@@ -87,5 +87,5 @@ function inputOf(variables: Variables): CommandInput {
       throw new UsageError(`${variable} must be 1 or 0, not "${value}"`);
     values[flag.slice(2)] = value;
   }
-  return new CommandInput(values, [], OPTIONS, termsOf({ configuredBy: 'variables' }));
+  return new CommandInput(values, [], OPTIONS, new Terms(namingFor('variables')));
 }

@@ -1,22 +1,12 @@
 /* A setting of a node has three names: a flag, a variable and an option. A message gets the right one from here. */
-
-/** How a process gets the settings of its node: `quorate start`, `openDatabase` or `startNode`. */
-export type ConfiguredBy = 'flags' | 'variables' | 'options';
-
-export interface SettingNames {
-  /** Such as `--backup-to`. */
-  readonly flag: string;
-  /** The option of `startNode`, such as `backup`. */
-  readonly option: string;
-  readonly isSwitch: boolean;
-}
+import type { ConfiguredBy, Naming, SettingNames } from './naming.ts';
 
 /** Names settings for a process that is configured in one of the three ways. */
 export class Terms {
   readonly #configuredBy: ConfiguredBy;
   readonly #settings: readonly SettingNames[];
 
-  constructor(configuredBy: ConfiguredBy, settings: readonly SettingNames[]) {
+  constructor({ configuredBy, settings }: Naming) {
     this.#configuredBy = configuredBy;
     this.#settings = settings;
   }
@@ -48,7 +38,12 @@ export class Terms {
   }
 }
 
-export const FLAG_TERMS: Terms = new Terms('flags', []);
+export const FLAG_TERMS: Terms = new Terms({ configuredBy: 'flags', settings: [] });
+
+/** Returns the terms of a node with these options. */
+export function termsOf({ naming }: { readonly naming?: Naming | undefined }): Terms {
+  return naming === undefined ? FLAG_TERMS : new Terms(naming);
+}
 
 /** Returns the environment variable for a flag of `quorate start`: QUORATE_BACKUP_TO for `--backup-to`. */
 export function variableFor(flag: string): string {

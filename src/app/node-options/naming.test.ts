@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
+import { Terms } from '../../common/base/index.ts';
 import { checkedOptions } from '../option-checks/check-options.ts';
-import { termsOf } from './terms.ts';
+import { namingFor } from './naming.ts';
 
 test.each([
   {
@@ -22,7 +23,7 @@ test.each([
 ] as const)(
   'a process with $configuredBy reads the names that it uses',
   ({ configuredBy, start, option }) => {
-    const terms = termsOf({ configuredBy });
+    const terms = new Terms(namingFor(configuredBy));
     const bind = terms.setting('--bind', '0.0.0.0:9001');
     expect(terms.start([bind, terms.setting('--encrypt'), terms.setting('--key-file')])).toBe(
       start,
@@ -32,7 +33,7 @@ test.each([
 );
 
 test('a flag that only a later release knows stays as it is', () => {
-  expect(termsOf({ configuredBy: 'variables' }).setting('--later', '1')).toBe('--later 1');
+  expect(new Terms(namingFor('variables')).setting('--later', '1')).toBe('--later 1');
 });
 
 test("a user's text that looks like a flag is not renamed", () => {
