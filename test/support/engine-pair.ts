@@ -1,7 +1,7 @@
 // A leader and a follower without consensus: one engine writes, and each seal is applied to a second store.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { devNull, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { loadSqlite } from '../../proof/sim/platform.ts';
 import { QuorateError, SeededRandom, type Value } from '../../src/common/base/index.ts';
@@ -73,6 +73,18 @@ export const hasSqlite3 = (() => {
     return false;
   }
 })();
+
+/**
+ * Begins a script that needs what newer versions of the sqlite3 program refuse by default: writes to `sqlite_schema`, as in
+ * the dump of a virtual table, strings in double quotes, and views that search.
+ */
+export const TRUSTING_SQLITE3: string = [
+  // Each setting prints its new value.
+  `.output '${devNull}'`,
+  '.dbconfig defensive off',
+  ...['dqs_ddl', 'dqs_dml', 'trusted_schema'].map((name) => `.dbconfig ${name} on`),
+  '.output\n',
+].join('\n');
 
 /** Returns the output of the sqlite3 program for an image. */
 export function nativeSqlite(image: Uint8Array, sql: string): string {

@@ -11,7 +11,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { hasSqlite3 } from '../../../test/support/engine-pair.ts';
+import { hasSqlite3, TRUSTING_SQLITE3 } from '../../../test/support/engine-pair.ts';
 import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { contentOf } from '../../common/platform/index.ts';
 import { EmptyFileError } from './database-file.ts';
@@ -29,7 +29,7 @@ const SPILLED = "PRAGMA cache_size = 1; BEGIN; UPDATE t SET text = upper(text) |
 const ENDINGS = ['', 'BEGIN; INSERT INTO t VALUES (0, 0);', SPILLED];
 
 const sqlite3 = (path: string, input: string): string =>
-  execFileSync('sqlite3', [path], { input, encoding: 'utf8' });
+  execFileSync('sqlite3', [path], { input: TRUSTING_SQLITE3 + input, encoding: 'utf8' });
 const filesIn = (directory: string): [string, string][] =>
   readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'latin1')]);
 

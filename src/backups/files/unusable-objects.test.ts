@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { hasSqlite3 } from '../../../test/support/engine-pair.ts';
+import { hasSqlite3, TRUSTING_SQLITE3 } from '../../../test/support/engine-pair.ts';
 import { longTest } from '../../../test/support/long-test.ts';
 import { directoryForFile } from '../../../test/support/temporary-directory.ts';
 import { openDatabaseFile } from './database-file.ts';
@@ -14,7 +14,9 @@ let files = 0;
 /** Returns the check's complaint about a database that the sqlite3 program has made; '' = none. */
 async function judge(script: string): Promise<string> {
   const path = join(root, `${++files}.sqlite`);
-  execFileSync('sqlite3', [path], { input: `PRAGMA synchronous = OFF;\n${script}` });
+  execFileSync('sqlite3', [path], {
+    input: `${TRUSTING_SQLITE3}PRAGMA synchronous = OFF;\n${script}`,
+  });
   const file = await openDatabaseFile('app', path, () => undefined);
   try {
     refuseUnusableObjects(file);

@@ -231,8 +231,9 @@ describe('limits', () => {
       },
     );
     await connect();
-    // Silent connections, more than the server has room for.
-    const silent = await Promise.all(Array.from({ length: 400 }, connect));
+    // Silent connections, more than the server has room for. They come one by one, since macOS queues only 128.
+    const silent: Awaited<ReturnType<typeof connect>>[] = [];
+    for (let i = 0; i < 400; i++) silent.push(await connect());
     const member = await connect();
     member.send(HELLO_WORD);
     member.send(encodeExtensionRequest({ type: 'hello', version: 1 }));

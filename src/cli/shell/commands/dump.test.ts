@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ShellWorld, startShellWorld } from '../../../../test/support/cli/shell-world.ts';
-import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
+import { hasSqlite3, TRUSTING_SQLITE3 } from '../../../../test/support/engine-pair.ts';
 
 let world: ShellWorld;
 
@@ -60,10 +60,12 @@ test.skipIf(!hasSqlite3)('the sqlite3 program reads it with the same result', as
   const { text } = await world.run('virtual', `${SCHEMA}${ROWS}${virtual}\n.dump`);
   const look = 'SELECT * FROM t; SELECT count(*) FROM sqlite_schema; PRAGMA integrity_check;';
   const read = (input: string): string =>
-    execFileSync('sqlite3', [':memory:'], { input, encoding: 'utf8' });
+    execFileSync('sqlite3', [':memory:'], { input: TRUSTING_SQLITE3 + input, encoding: 'utf8' });
   expect(read(`${text}${look}`)).toBe(read(`${SCHEMA}${ROWS}${virtual}${look}`));
-  const theirs = read(`${SCHEMA}${ROWS}.dump`);
-  expect((await world.run('theirs', `${theirs}.dump`)).text).toBe(DUMP);
+  // Versions of sqlite3 round a huge number differently, and dump indexes before or after views.
+  const theirs = read(`${SCHEMA}${ROWS.replace('-1.5e300', '-1.5')}.dump`);
+  const ours = (await world.run('theirs', `${theirs}.dump`)).text;
+  expect(ours.split('\n').sort()).toEqual(DUMP.replace('-1.5e+300', '-1.5').split('\n').sort());
 });
 
 /** Each has its rows elsewhere, or a name that needs care. */

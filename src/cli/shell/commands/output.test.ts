@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import fc from 'fast-check';
@@ -106,12 +106,15 @@ test('.mode insert writes the name of a table as SQL', async () => {
   expect(await world.run('names', script)).toEqual({ text, error: '' });
 });
 
-test('a file that cannot store everything causes an error', async () => {
-  const { error } = await world.run('full', '.once /dev/full\nselect 1;\n');
-  expect(error).toMatch(
-    /^FILE_FAILED: cannot write to \/dev\/full, so the output is incomplete.*ENOSPC.*\[line 2\]$/,
-  );
-});
+test.runIf(existsSync('/dev/full'))(
+  'a file that cannot store everything causes an error',
+  async () => {
+    const { error } = await world.run('full', '.once /dev/full\nselect 1;\n');
+    expect(error).toMatch(
+      /^FILE_FAILED: cannot write to \/dev\/full, so the output is incomplete.*ENOSPC.*\[line 2\]$/,
+    );
+  },
+);
 
 test('a terminal shows the progress of a script until something is printed', async () => {
   const { isTTY } = process.stderr;

@@ -5,7 +5,7 @@ import {
   type ShellWorld,
   startShellWorld,
 } from '../../../../test/support/cli/shell-world.ts';
-import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
+import { hasSqlite3, TRUSTING_SQLITE3 } from '../../../../test/support/engine-pair.ts';
 import { knownFault } from '../../../../test/support/known-fault.ts';
 import { longTest } from '../../../../test/support/long-test.ts';
 import { picker } from '../../../../test/support/picker.ts';
@@ -19,8 +19,6 @@ const searchIn = (index: string): string =>
       `SELECT '${word}', id FROM post WHERE rowid IN (SELECT rowid FROM ${index}('${word}')) ORDER BY id;\n`,
   ).join('');
 const LOOK = `${searchIn('search')}SELECT rowid, body FROM own ORDER BY 1; SELECT * FROM box ORDER BY id; SELECT * FROM figs;\n`;
-/** Newer versions of sqlite3 distrust the schema, and then refuse a view that searches. */
-const TRUSTING = 'PRAGMA trusted_schema=ON;\n';
 
 let world: ShellWorld;
 
@@ -31,7 +29,10 @@ beforeAll(async () => {
 afterAll(() => world.close());
 
 const sqlite3 = (input: string): string =>
-  execFileSync('sqlite3', ['-bail', ':memory:'], { input: TRUSTING + input, encoding: 'utf8' });
+  execFileSync('sqlite3', ['-bail', ':memory:'], {
+    input: TRUSTING_SQLITE3 + input,
+    encoding: 'utf8',
+  });
 
 interface Generated {
   readonly sql: string;
