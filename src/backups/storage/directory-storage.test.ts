@@ -37,6 +37,19 @@ test('a backup is found while files come and go beside it, as when SQLite opens 
   expect(existsSync(join(root, backupName(old), MANIFEST))).toBe(false);
 });
 
+test('a backup that somebody has opened in the Finder is removed completely', async () => {
+  const storage = new DirectoryStorage(mkdtempSync(join(root, 'finder-')));
+  const [old, newest] = [1, 2].map(manifestAt);
+  for (const manifest of [old, newest]) {
+    const folder = join(storage.url, backupName(manifest));
+    mkdirSync(folder);
+    writeFileSync(join(folder, MANIFEST), manifestText(manifest));
+    for (const file of ['app.sqlite', '.DS_Store']) writeFileSync(join(folder, file), '1');
+  }
+  await removeOld(storage, newest, 1);
+  expect(readdirSync(storage.url)).toEqual([backupName(newest)]);
+});
+
 test('nothing is removed from an unreadable folder', async () => {
   const name = backupName({ time: 3_000, index: 3, cluster: 'one' });
   mkdirSync(join(root, name));

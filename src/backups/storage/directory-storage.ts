@@ -25,6 +25,8 @@ import { mistakenUrl } from './mistaken-url.ts';
 import type { BackupFolder, BackupStorage, FileVersion } from './storage.ts';
 
 const STAGED = '.partial';
+/** The Finder of macOS leaves this file in each folder that somebody looks at. */
+const FINDER_FILE = '.DS_Store';
 const CHUNK_BYTES = 256 * 1024;
 const GIGABYTE = 1024 ** 3;
 /** Raft entries are backed up only while this much disk space stays free, or `FREE_FRACTION` of the disk if less. */
@@ -210,7 +212,8 @@ export class DirectoryStorage implements BackupStorage {
     const path = join(this.url, folder);
     await this.#run('written', async () => {
       // Delete file by file, never recursively, so that files which the caller has not named are left alone.
-      for (const file of files) await removeFile(join(path, file)).catch(ignore('ENOENT'));
+      for (const file of [...files, FINDER_FILE])
+        await removeFile(join(path, file)).catch(ignore('ENOENT'));
       await fs.rmdir(path).catch(ignore('ENOENT', 'ENOTEMPTY', 'EEXIST'));
     });
   }
