@@ -56,6 +56,12 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     expect(stdout).toMatch(new RegExp(`^tour on .*, ${name} .*: ok$`, 'm'));
   });
 
+  test.each(RUNTIMES)('%s prints only the columns of a row', async (_name, run) => {
+    const program = fileURLToPath(new URL('printed-row.mjs', import.meta.url));
+    const { stdout, stderr } = await new Program([...run, program]).finish();
+    expect(stdout.replaceAll(/[\s,]/g, ''), stderr).toBe('{id:1}');
+  });
+
   test.each(RUNTIMES)('a thread in %s reads the temporary file of another', async (_name, run) => {
     const program = fileURLToPath(new URL('shared-temporary-file.mjs', import.meta.url));
     const { code, stdout, stderr } = await new Program([...run, program, root]).finish();

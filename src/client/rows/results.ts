@@ -227,6 +227,12 @@ function newPrototype<T extends object>(
       return columns.map((_, index) => at(this, index)).values();
     },
   });
+  // Bun's `console.log` would print the inherited properties too.
+  Object.defineProperty(prototype, Symbol.for('nodejs.util.inspect.custom'), {
+    value(this: T) {
+      return { ...this };
+    },
+  });
   for (let index = 0; index < columns.length; index++) {
     Object.defineProperty(prototype, index, {
       get(this: T) {
