@@ -9,6 +9,7 @@ import { parseArgs } from 'node:util';
 import { Program } from '../../test/support/launch/program.js';
 import * as cluster from './tour/cluster.js';
 import * as commands from './tour/commands.js';
+import * as development from './tour/development.js';
 import { RUNTIME, Site } from './tour/site.js';
 import * as storage from './tour/storage.js';
 
@@ -16,6 +17,7 @@ const SHORT = {
   restart: storage.restart,
   'held-files': storage.heldFiles,
   commands: commands.everyday,
+  development: development.twoProjects,
   failover: cluster.failover,
 };
 const ALL = {

@@ -4,6 +4,7 @@ export {
   isLookupRunning,
   makeTemporary,
   onStopSignal,
+  openNetwork,
   systemClock,
   timeLimit,
 } from '../common/platform/index.ts';
@@ -37,6 +38,9 @@ export { namingFor } from './node-options/naming.ts';
 export { storedTokens } from './node-server/stored-tokens.ts';
 export { openConfiguredClient } from './open/configured-client.ts';
 export { startConfiguredNode, takeOverNode } from './open/configured-node.ts';
+export { startDevelopmentNode, startOrFindNode } from './open/development-node.ts';
+export { hasDirectory } from './open/directory-node.ts';
+export { dropInNode } from './open/drop-in-node.ts';
 export type { LogRecord, NodeOptions, QuorateNode, ReplicaOptions, S3Options } from './options.ts';
 export { READY_MS, startWatchingNode } from './running-node.ts';
 export { joinCluster } from './start/join.ts';
@@ -52,5 +56,6 @@ export {
   TLS_FILES,
   variablesOf,
 } from './variables/cluster-variables.ts';
+export { developmentSettingsOf, modeOf } from './variables/mode.ts';
 export { NODE_VARIABLES } from './variables/node-variables.ts';
 export { unknownVariableWarnings } from './variables/unknown-variables.ts';

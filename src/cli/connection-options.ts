@@ -16,7 +16,8 @@ import {
 import { withWaitingNotice } from './terminal/waiting-notice.ts';
 
 export const CONNECTION_OPTIONS = {
-  '-s, --servers HOST:PORT,…': 'addresses of one or more cluster members',
+  '-s, --servers HOST:PORT,…':
+    'addresses of one or more cluster members; default: the node that runs on ./quorate-data',
   ...TLS_OPTIONS,
 };
 

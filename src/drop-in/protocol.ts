@@ -79,6 +79,8 @@ export interface RunResult {
 export interface Calls {
   /** Starts the embedded node without waiting for it. */
   start(settings: Settings): void;
+  /** Whether this thread has the embedded node. Waits for a start that is under way. */
+  runsNode(): boolean;
   /** For QUORATE_STANDBY; see the methods of `Standby`. */
   join(settings: Settings): void;
   becomeActive(settings: Settings, lineage: readonly string[]): number;

@@ -2,7 +2,9 @@ import {
   type ClusterSettings,
   clusterSettingsOf,
   consistencyOf,
+  developmentSettingsOf,
   type Environment,
+  modeOf,
   NODE_ONLY,
   NODE_VARIABLES,
   variablesOf,
@@ -23,9 +25,15 @@ export interface Settings extends ClusterSettings {
   readonly consistency: 'linearizable' | 'lease' | 'session';
 }
 
-/** Throws QuorateError OPTIONS if the variables are incomplete, invalid or contradictory, and BAD_CERTIFICATE. */
-export function settingsOf(environment: Environment): Settings {
-  const cluster = clusterSettingsOf(environment);
+/**
+ * `project` is the folder that has the development database. Throws QuorateError OPTIONS if the variables are incomplete,
+ * invalid or contradictory, and BAD_CERTIFICATE.
+ */
+export function settingsOf(environment: Environment, project = '.'): Settings {
+  const cluster =
+    modeOf(environment) === 'development'
+      ? developmentSettingsOf(environment, project)
+      : clusterSettingsOf(environment);
   const state = stateDatabaseOf(cluster.variables, cluster.token !== undefined);
   return {
     ...cluster,
@@ -35,7 +43,10 @@ export function settingsOf(environment: Environment): Settings {
   };
 }
 
-/** Whether the variables say where the cluster is. A process manager or a `.env` file may still be about to set them. */
+/**
+ * Whether the variables say where the cluster is. A process manager or a `.env` file may still be about to set them, so
+ * NODE_ENV=development does not count.
+ */
 export function namesCluster(environment: Environment): boolean {
   const variables = variablesOf(environment);
   return (
@@ -58,6 +69,11 @@ export function refuseLateVariables({ node, variables }: Settings, environment: 
   throw invalid(
     `${late} was set after the other variables had been read, so it has no effect: set it together with QUORATE_DIR`,
   );
+}
+
+/** Says where the cluster is, for a message. */
+export function locationOf({ development, servers }: Settings): string {
+  return development?.dir ?? servers.join(',');
 }
 
 /** A token cannot use the internal databases, since they are shared by all applications of the cluster. */

@@ -1,5 +1,6 @@
 import { writeSync } from 'node:fs';
 import { type LogRecord, recordText } from '../app/index.ts';
+import type { Logger } from '../common/base/index.ts';
 
 type Level = 'info' | 'warn' | 'error';
 
@@ -16,6 +17,11 @@ export function report(level: Level, text: string): void {
     // Standard error is closed or full, which must not stop the program.
   }
 }
+
+/** `report`, for code that takes a `Logger`. */
+export const logger: Logger = (level, text) => {
+  if (level !== 'debug') report(level, text);
+};
 
 /** Reports the warnings and errors of a node or client. Throws if it cannot, so that the node counts the line as dropped. */
 export function log(record: LogRecord): void {

@@ -61,16 +61,20 @@ export class LockedDisk extends DiskLayer {
   }
 }
 
+interface NodeDirectory extends DirectoryOptions {
+  readonly replica?: boolean | undefined;
+  readonly isDevelopment?: boolean | undefined;
+}
+
 /** Opens a data directory, and creates it if it is missing. Throws DIRECTORY_UNUSABLE with advice. */
 export async function openDirectory(
-  { dir, encryptionKey, replica }: DirectoryOptions & { readonly replica?: boolean | undefined },
+  { dir, encryptionKey, replica, isDevelopment }: NodeDirectory,
   log: Logger = silent,
 ): Promise<Disk> {
-  const disk = await openDisk(dir, { encryptionKey, log, skipsSyncs: replica }).catch(
-    (error: unknown) => {
-      throw directoryUnusable(error);
-    },
-  );
+  const options = { encryptionKey, log, skipsSyncs: replica, triesLockOnce: isDevelopment };
+  const disk = await openDisk(dir, options).catch((error: unknown) => {
+    throw directoryUnusable(error);
+  });
   await writeIgnoreFile(dir);
   return disk;
 }

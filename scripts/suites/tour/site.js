@@ -88,6 +88,11 @@ export class Site {
     return output;
   }
 
+  /** Starts a script of an application in one of the scenario's folders. */
+  application(name, args, env) {
+    return new Program([NODE, ...DENO_ARGUMENTS, ...args], { cwd: this.path(name), env });
+  }
+
   /** Starts a node in a process of its own, and waits until it serves. */
   start(name, address, ...flags) {
     const options = { command: COMMAND, cwd: this.folder, limitMs: LIMIT_MS };

@@ -1,17 +1,13 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { startWatchingNode } from '../running-node.ts';
-import {
-  clusterSettingsOf,
-  type Environment,
-  LOCATIONS,
-  NODE_ONLY,
-  variablesOf,
-} from '../variables/cluster-variables.ts';
+import { clusterSettingsOf, type Environment, NODE_ONLY } from '../variables/cluster-variables.ts';
+import { modeOf } from '../variables/mode.ts';
 import { unknownVariableWarnings } from '../variables/unknown-variables.ts';
 import { refuseDataInBuild } from './build-output.ts';
 import { openConfiguredClient } from './configured-client.ts';
 import { startConfiguredNode } from './configured-node.ts';
 import { openDevelopmentCluster } from './development-cluster.ts';
+import { dropInNode } from './drop-in-node.ts';
 import {
   clusterOfClient,
   clusterOfMember,
@@ -33,11 +29,11 @@ For a cluster that runs elsewhere (add QUORATE_REPLICA=1 to read from a replica 
 /** Opens the node or client that the variables ask for. No missing variable gives an instance a database of its own. */
 export async function openCluster(environment: Environment): Promise<ProcessCluster> {
   for (const warning of unknownVariableWarnings(environment)) log('warn', warning);
-  const variables = variablesOf(environment);
-  if (LOCATIONS.some((name) => name in variables)) return await openConfigured(environment);
-  if (environment.NODE_ENV === 'development') return await openDevelopmentCluster(environment);
-  // An unset NODE_ENV does not mean development, since service managers set none.
-  if (environment.NODE_ENV !== 'test') throw new QuorateError('OPTIONS', NOT_CONFIGURED);
+  const mode = modeOf(environment);
+  if (mode === 'configured') return await openConfigured(environment);
+  if (mode === 'development')
+    return { ...(await openDevelopmentCluster(environment)), isDevelopment: true };
+  if (mode === undefined) throw new QuorateError('OPTIONS', NOT_CONFIGURED);
   log('warn', 'NODE_ENV is test, so the database is in memory, and is lost when it is closed');
   return clusterOfNode(await startWatchingNode({ temporary: true }, { configuredBy: 'variables' }));
 }
@@ -59,6 +55,8 @@ async function openConfigured(environment: Environment): Promise<ProcessCluster>
   refuseDataInBuild(variables);
   const started = await startConfiguredNode(node, variables);
   if (started !== undefined) return clusterOfMember(started);
+  if (await dropInNode.isRunningOn?.(node.dir))
+    return clusterOfClient(openConfiguredClient(settings));
   const ofNode = NODE_ONLY.filter((name) => name in variables).join(' ');
   throw new QuorateError(
     'DIRECTORY_LOCKED',

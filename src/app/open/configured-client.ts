@@ -5,13 +5,16 @@ import { loggerFor } from '../logging.ts';
 import { certificateSource } from '../variables/certificate-files.ts';
 import type { ClusterSettings } from '../variables/cluster-variables.ts';
 import { logSinkOf } from '../variables/node-variables.ts';
+import { toNodeOf } from './directory-node.ts';
 
 /** Opens the client that the variables describe. It reloads its certificates when their files change. */
 export function openConfiguredClient(
-  { servers, tls, token, variables }: ClusterSettings,
+  { servers, tls, token, variables, development }: ClusterSettings,
   given: Pick<ClientSettings, 'log' | 'keepsAlive'> = {},
 ): ClusterClient {
-  const options = { ...given, log: logSinkOf(variables) ?? given.log };
+  const route: ClientSettings['route'] =
+    development && ((network) => toNodeOf(development, network));
+  const options = { ...given, route, log: logSinkOf(variables) ?? given.log };
   if (tls === undefined) return openClient({ ...options, servers });
   const credentials = new LiveCredentials(tls);
   const client = openClient({ ...options, servers, tls, token, credentials });

@@ -2,9 +2,8 @@
 
 import { codeOf, messageOf } from '../../common/base/index.ts';
 import { directoryUser, sleep, systemClock } from '../../common/platform/index.ts';
-import type { SharedReplica } from '../in-process/leased-reader.ts';
 import { loggerFor } from '../logging.ts';
-import { startWatchingNode, type WatchingNode } from '../running-node.ts';
+import { type Program, startWatchingNode, type WatchingNode } from '../running-node.ts';
 import { certificateSource } from '../variables/certificate-files.ts';
 import type {
   ClusterSettings,
@@ -25,13 +24,13 @@ const LOCKING_MS = 5_000;
 export async function startConfiguredNode(
   node: NodeSettings | ReplicaSettings,
   variables: ClusterSettings['variables'],
-  share?: (replica: SharedReplica) => void,
+  program: Pick<Program, 'share' | 'isDevelopment'> = {},
 ): Promise<WatchingNode | undefined> {
   const certificates = node.tls === undefined ? [] : [certificateSource(variables, node.tls)];
   const sources = [...certificates, ...tokenSources(variables, node)];
   const options = { ...node, log: logSinkOf(variables) ?? node.log };
   try {
-    return await startWatchingNode(options, { configuredBy: 'variables', sources, share });
+    return await startWatchingNode(options, { ...program, configuredBy: 'variables', sources });
   } catch (error) {
     const code = codeOf(error);
     if (code === 'DIRECTORY_LOCKED') return undefined;

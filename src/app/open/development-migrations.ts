@@ -9,6 +9,7 @@ import {
   TaskQueue,
 } from '../../common/base/index.ts';
 import { migrationsFromFolder } from '../files/migration-files.ts';
+import { awaitsFirstMigration } from './migration-folder.ts';
 import type { OpenOptions } from './open-options.ts';
 import { log } from './process-cluster.ts';
 
@@ -38,6 +39,7 @@ export class DevelopmentMigrations {
   /** Identifies the migrations that the database handle has declared. */
   #declared: string | undefined;
   #pending = 0;
+  #hasWarned = false;
   #isClosed = false;
 
   constructor(database: Database, folder: string, options: OpenOptions) {
@@ -63,6 +65,16 @@ export class DevelopmentMigrations {
   }
 
   async #apply(): Promise<void> {
+    // Tools such as Better Auth's import the module that opens the database, in order to write the first schema.
+    if (this.#declared === undefined && (await awaitsFirstMigration(this.#folder))) {
+      if (!this.#hasWarned)
+        log(
+          'warn',
+          `there is no migration in ${this.#folder} yet. Outside development, this is an error`,
+        );
+      this.#hasWarned = true;
+      return;
+    }
     const database = this.#database;
     const migrations = await migrationsFromFolder(this.#folder, this.#options);
     const content = migrations.program.digest + migrations.repeatable;

@@ -12,11 +12,14 @@ import {
   TaskQueue,
 } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
+import type { Migrations } from '../../migrations/public.ts';
 import { migrationsFromFolder } from '../files/migration-files.ts';
 import { consistencyOf, variablesOf } from '../variables/cluster-variables.ts';
+import { modeOf } from '../variables/mode.ts';
 import { openCluster } from './choose-cluster.ts';
 import { replacingJobs } from './development-jobs.ts';
 import { DevelopmentMigrations } from './development-migrations.ts';
+import { awaitsFirstMigration } from './migration-folder.ts';
 import { withMigrationNotice } from './migration-notice.ts';
 import type { ApplicationDatabase, OpenOptions } from './open-options.ts';
 import type { ProcessCluster } from './process-cluster.ts';
@@ -63,9 +66,8 @@ export class ProcessDatabases {
   async #open(options: OpenOptions): Promise<Opened> {
     const { name, migrations: folder, release, policy } = options;
     const consistency = consistencyOf(variablesOf(process.env)) ?? options.consistency;
-    // This comes first, so that a missing folder leaves no data directory behind.
-    const migrations =
-      folder === undefined ? undefined : await migrationsFromFolder(folder, options);
+    // This comes first, so that a faulty folder leaves no data directory behind.
+    const migrations = await declaredMigrations(options);
     const cluster = await this.#useCluster();
     let database: Database | undefined;
     let development: DevelopmentMigrations | undefined;
@@ -136,6 +138,14 @@ export class ProcessDatabases {
       await cluster?.close();
     });
   }
+}
+
+async function declaredMigrations(options: OpenOptions): Promise<Migrations | undefined> {
+  const { migrations: folder } = options;
+  if (folder === undefined) return undefined;
+  if (modeOf(process.env) === 'development' && (await awaitsFirstMigration(folder)))
+    return undefined;
+  return await migrationsFromFolder(folder, options);
 }
 
 /**

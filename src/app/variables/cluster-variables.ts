@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseAddress, QuorateError, sameAddress, settingsText } from '../../common/base/index.ts';
-import { Credentials } from '../../common/platform/index.ts';
+import { Credentials, type DirectoryOptions } from '../../common/platform/index.ts';
 import type { TlsOptions, TlsTrust } from '../../common/platform/public.ts';
 import { checkTokenPath, clientTokenIn, UsageError } from '../../settings/index.ts';
 import { DECLARATIONS } from '../node-options/declarations.ts';
@@ -35,6 +35,8 @@ export interface ClusterSettings {
   readonly token: string | undefined;
   /** The variables that are set, except QUORATE_TOKEN, with absolute paths, so that they mean the same in any working directory. */
   readonly variables: Readonly<Record<string, string>>;
+  /** In development, the directory of the node. It takes the place of the addresses, since the node's port can change. */
+  readonly development?: DirectoryOptions;
 }
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -117,7 +119,7 @@ function clusterOf(variables: Environment): Pick<ClusterSettings, 'servers' | 'n
   if (embedding === undefined) {
     if (servers !== undefined) return { servers, node: undefined };
     throw invalid(
-      'no cluster is configured: set QUORATE_SERVERS=HOST:PORT,… to use a cluster elsewhere, or QUORATE_DIR and QUORATE_ADDRESS (and QUORATE_PEERS) to run a node in this process',
+      'no cluster is configured: set QUORATE_SERVERS=HOST:PORT,… to use a cluster elsewhere, QUORATE_DIR and QUORATE_ADDRESS (and QUORATE_PEERS) to run a node in this process, or NODE_ENV=development to keep the data in ./quorate-data',
     );
   }
   if (servers !== undefined) {

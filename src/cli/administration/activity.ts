@@ -37,7 +37,7 @@ export const activityCommand: Command = {
   maxArguments: 0,
   run: async (input) => {
     const activity = await withCluster(
-      connectionOrLocal(input, await developmentAddress()),
+      connectionOrLocal(input, await developmentAddress(input)),
       (cluster) => cluster.activity(),
     );
     const { entries, conflicts = [], unknown } = activity;
@@ -70,7 +70,7 @@ export const cancelCommand: Command = {
     const [id] = input.positionals;
     if (id === undefined) throw new UsageError('this command takes an id from quorate activity');
     const isCancelled = await withCluster(
-      connectionOrLocal(input, await developmentAddress()),
+      connectionOrLocal(input, await developmentAddress(input)),
       (cluster) => cluster.cancel(id),
     );
     if (isCancelled) console.log(`cancelled ${id}`);

@@ -11,6 +11,7 @@ import { askAll, type MemberHealth, replyOf, withLeaderContacts } from '../../he
 import { type CommandInput, checkAddress, parseId, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withCluster } from '../connection-options.ts';
+import { withDevelopmentNode } from '../development-node.ts';
 import { formatTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
 
@@ -47,7 +48,7 @@ const ACTIONS: Readonly<Record<string, readonly [Action, words: number]>> = {
 export const clusterCommand: Command = {
   name: 'cluster',
   summary: 'show and change the members of a cluster',
-  usage: 'quorate cluster list|add|remove|assign|transfer|describe -s HOST:PORT,… [arguments]',
+  usage: 'quorate cluster list|add|remove|assign|transfer|describe [-s HOST:PORT,…] [arguments]',
   actions: [
     ['list', 'show the members, their roles, the leader, and which members do not answer'],
     ['add ID HOST:PORT', 'add a member as a spare'],
@@ -64,7 +65,7 @@ export const clusterCommand: Command = {
     'quorate cluster list -s 127.0.0.1:9001',
     'quorate cluster transfer -s 127.0.0.1:9001 2',
   ],
-  run: runCluster,
+  run: async (input) => runCluster(await withDevelopmentNode(input)),
 };
 
 async function runCluster(input: CommandInput): Promise<number> {

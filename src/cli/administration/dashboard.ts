@@ -15,6 +15,7 @@ import {
   UsageError,
 } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
+import { developmentDashboard } from '../development-node.ts';
 
 const DEFAULT_HTTP_ADDRESS = '127.0.0.1:8080';
 const RESPONSE_TIMEOUT_MS = 10_000;
@@ -26,7 +27,7 @@ export const dashboardCommand: Command = {
     'quorate dashboard [URL|HOST:PORT] [--http-token-file FILE] [--cert FILE --key FILE] [--print]',
   description:
     'Opens the dashboard that a node serves on its HTTP port (quorate start --http), and prints the URL. The ' +
-    `default address is http://${DEFAULT_HTTP_ADDRESS}.\n\n` +
+    `default is the dashboard of the node that runs on ./quorate-data, or else http://${DEFAULT_HTTP_ADDRESS}.\n\n` +
     'If the port requires a token, the URL contains a one-time login ticket that is valid for a minute. The token ' +
     'itself appears neither in the URL nor in the process list.',
   options: {
@@ -43,9 +44,10 @@ export const dashboardCommand: Command = {
 };
 
 async function runDashboard(input: CommandInput): Promise<number> {
-  const [target = DEFAULT_HTTP_ADDRESS, ...rest] = input.positionals;
+  const [named, ...rest] = input.positionals;
   if (rest.length > 0) throw new UsageError(`unexpected argument "${rest[0]}"`);
   const certificates = certificatesOf(input);
+  const target = named ?? (await developmentDashboard(input)) ?? DEFAULT_HTTP_ADDRESS;
   const page = pageOf(target, certificates === undefined ? 'http' : 'https');
   const token = input.parsed('http-token-file', tokensOf)?.[0];
   const response = await post(new URL('api/ticket', page), token, certificates);

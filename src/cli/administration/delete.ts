@@ -2,6 +2,7 @@ import { printable } from '../../common/base/index.ts';
 import { type CommandInput, type Options, S3_OPTIONS, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection-options.ts';
+import { withDevelopmentNode } from '../development-node.ts';
 import { answerTo } from '../terminal/confirm.ts';
 import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 import { runPurge } from './purge.ts';
@@ -22,7 +23,7 @@ const PURGE_OPTIONS: Options = {
 export const deleteCommand: Command = {
   name: 'delete',
   summary: 'delete a database with all its data',
-  usage: 'quorate delete -s HOST:PORT,… DATABASE [--purge] [--yes]',
+  usage: 'quorate delete [-s HOST:PORT,…] DATABASE [--purge] [--yes]',
   description:
     'Asks for confirmation, and then deletes the database on all members. A client that keeps using the name sees ' +
     'an empty database.\n\n' +
@@ -41,7 +42,7 @@ export const deleteCommand: Command = {
     'quorate delete -s 127.0.0.1:9001 customer-17',
     'quorate delete -s 127.0.0.1:9001 customer-17 --purge',
   ],
-  run: runDelete,
+  run: async (input) => runDelete(await withDevelopmentNode(input)),
 };
 
 async function runDelete(input: CommandInput): Promise<number> {

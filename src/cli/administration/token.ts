@@ -3,6 +3,7 @@ import { printable, withoutSecrets } from '../../common/base/index.ts';
 import { type CommandInput, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withCluster } from '../connection-options.ts';
+import { withDevelopmentNode } from '../development-node.ts';
 import { commandGroup } from '../subcommand.ts';
 import { formatTable } from '../tables/format-table.ts';
 import { printResult, writeData } from '../terminal/output.ts';
@@ -10,7 +11,7 @@ import { printResult, writeData } from '../terminal/output.ts';
 const addCommand: Command = {
   name: 'add',
   summary: 'create a token and print it',
-  usage: "quorate token add -s HOST:PORT,… NAME DATABASE|'PATTERN' [--read-only]",
+  usage: "quorate token add [-s HOST:PORT,…] NAME DATABASE|'PATTERN' [--read-only]",
   description:
     'Creates a token and prints it. The token is valid for connect() at members that run with --accept-tokens, ' +
     'and on every HTTP port that requires tokens (--http-token-file). The cluster stores only a hash of the token, so it cannot be shown again.\n\n' +
@@ -31,7 +32,7 @@ const addCommand: Command = {
 const listCommand: Command = {
   name: 'list',
   summary: 'list the tokens and the databases that they can access',
-  usage: 'quorate token list -s HOST:PORT,… [--json]',
+  usage: 'quorate token list [-s HOST:PORT,…] [--json]',
   options: { ...CONNECTION_OPTIONS, '--json': 'print JSON' },
   run: (input) =>
     withTokens(input, [], async (tokens) => {
@@ -52,7 +53,7 @@ const listCommand: Command = {
 const removeCommand: Command = {
   name: 'remove',
   summary: 'revoke a token, so that further requests with it are refused',
-  usage: 'quorate token remove -s HOST:PORT,… NAME|TOKEN',
+  usage: 'quorate token remove [-s HOST:PORT,…] NAME|TOKEN',
   description:
     'Revokes the token with this name. If you have found a leaked token and do not know its name, pass the token itself.',
   options: CONNECTION_OPTIONS,
@@ -75,7 +76,7 @@ async function withTokens(
   words: readonly string[],
   run: (tokens: Tokens, positionals: readonly string[]) => Promise<void>,
 ): Promise<number> {
-  const connection = connectionOf(input);
+  const connection = connectionOf(await withDevelopmentNode(input));
   const { positionals } = input;
   if (positionals.length !== words.length) {
     const wanted = words.length === 0 ? 'no arguments' : words.join(' and ');

@@ -6,6 +6,7 @@ import type { ClusterDatabase } from '../../migrations/index.ts';
 import { type CommandInput, checkAddress, tlsOf, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection-options.ts';
+import { withDevelopmentNode } from '../development-node.ts';
 import { isPattern, runEach } from '../each-database.ts';
 import { copyPages, pagesText } from '../terminal/page-progress.ts';
 import { withWaitingNotice } from '../terminal/waiting-notice.ts';
@@ -13,7 +14,7 @@ import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 export const backupCommand: Command = {
   name: 'backup',
   summary: 'save a database as a SQLite file',
-  usage: "quorate backup -s HOST:PORT,…|--from HOST:PORT DATABASE|'PATTERN' FILE|DIRECTORY/",
+  usage: "quorate backup [-s HOST:PORT,…|--from HOST:PORT] DATABASE|'PATTERN' FILE|DIRECTORY/",
   description:
     'Writes a consistent snapshot of the database to a new SQLite file, while reads and writes continue. The file ' +
     'appears either complete or not at all, and an existing file is never replaced. If you name a directory, the ' +
@@ -36,7 +37,7 @@ export const backupCommand: Command = {
     "quorate backup -s 127.0.0.1:9001 'customer-*' backups/",
     "sqlite3 before-upgrade.sqlite 'pragma integrity_check'",
   ],
-  run: runBackup,
+  run: async (input) => runBackup(input.has('from') ? input : await withDevelopmentNode(input)),
 };
 
 async function runBackup(input: CommandInput): Promise<number> {

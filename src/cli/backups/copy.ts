@@ -4,6 +4,7 @@ import type { ClusterDatabase } from '../../migrations/index.ts';
 import { type CommandInput, UsageError } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection-options.ts';
+import { withDevelopmentNode } from '../development-node.ts';
 import { pagesText } from '../terminal/page-progress.ts';
 import { confirmReplacement, existingAmong, type UndoCommand, YES_OPTION } from './replacement.ts';
 import { type RestoreProgress, withRestoreProgress } from './restore-progress.ts';
@@ -11,7 +12,7 @@ import { type RestoreProgress, withRestoreProgress } from './restore-progress.ts
 export const copyCommand: Command = {
   name: 'copy',
   summary: 'copy a database to a new name in the same cluster',
-  usage: 'quorate copy -s HOST:PORT,… FROM TO',
+  usage: 'quorate copy [-s HOST:PORT,…] FROM TO',
   description:
     'Copies the database FROM page by page, as it is at one moment, including its user_version and its migration ' +
     'history. Reads and writes continue meanwhile. The new database TO appears either complete or not at all. ' +
@@ -26,7 +27,7 @@ export const copyCommand: Command = {
     'quorate copy -s 127.0.0.1:9001 template customer-18',
     'quorate copy -s 127.0.0.1:9001 --replace app app-staging',
   ],
-  run: runCopy,
+  run: async (input) => runCopy(await withDevelopmentNode(input)),
 };
 
 async function runCopy(input: CommandInput): Promise<number> {

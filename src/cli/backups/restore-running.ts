@@ -29,7 +29,7 @@ export const RUNNING_OPTIONS = {
   '--table TABLE …':
     'restore only this table, with its indexes, triggers and AUTOINCREMENT counter; may be repeated',
   '--move':
-    'import the SQLite file of a stopped application; then rename it to FILE.imported, and leave a placeholder for quorate/register',
+    'import the SQLite file of a stopped application; then rename it to FILE.imported, and leave a placeholder for quorate/register. With NODE_ENV=development and without -s, the command starts the node of ./quorate-data if that is stopped',
   ...YES_OPTION,
 };
 

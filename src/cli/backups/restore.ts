@@ -1,4 +1,5 @@
-import { restoreCluster } from '../../app/index.ts';
+import process from 'node:process';
+import { modeOf, restoreCluster } from '../../app/index.ts';
 import {
   EmptyFileError,
   isFileSource,
@@ -23,6 +24,7 @@ import {
 } from '../../settings/index.ts';
 import { type Command, groupedOptions } from '../command.ts';
 import { CONNECTION_OPTIONS } from '../connection-options.ts';
+import { startingDevelopmentNode, withDevelopmentNode } from '../development-node.ts';
 import { isPattern } from '../each-database.ts';
 import { reportTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
@@ -68,7 +70,7 @@ export const restoreCommand: Command = {
   summary:
     'restore a database or table into a running cluster, or create a new cluster from backups',
   usage:
-    'quorate restore -s HOST:PORT,… --only DATABASE [--table TABLE] [--as NEW-NAME] [--at TIME] SOURCE\n' +
+    'quorate restore [-s HOST:PORT,…] --only DATABASE [--table TABLE] [--as NEW-NAME] [--at TIME] SOURCE\n' +
     'quorate restore --dir D --address HOST:PORT DIR|s3://BUCKET/PREFIX|DATABASE=FILE …',
   description:
     'The source is usually a backup destination: the directory or s3://BUCKET/PREFIX that --backup-to names. By ' +
@@ -97,8 +99,17 @@ export const restoreCommand: Command = {
     'quorate restore --dir data/1 --address 127.0.0.1:9001 --at 2026-12-20T14:00:05Z s3://bucket/quorate',
     'quorate restore --dir data/1 --address 127.0.0.1:9001 app=backups/app.sqlite',
   ],
-  run: runRestore,
+  run: runAnyRestore,
 };
+
+async function runAnyRestore(input: CommandInput): Promise<number> {
+  const namesTarget = ['servers', 'dir', 'address', 'list'].some((name) => input.has(name));
+  if (namesTarget) return await runRestore(input);
+  // The application whose file is imported must be stopped, and its node has ended with it.
+  if (input.has('move') && modeOf(process.env) === 'development')
+    return await startingDevelopmentNode(input, runRestore);
+  return await runRestore(await withDevelopmentNode(input));
+}
 
 async function runRestore(input: CommandInput): Promise<number> {
   if (input.has('servers') && !input.has('list')) {

@@ -11,6 +11,7 @@ import {
 } from '../../migrations/index.ts';
 import type { CommandInput } from '../../settings/index.ts';
 import type { Command } from '../command.ts';
+import { withDevelopmentDatabase } from '../development-node.ts';
 import { isPattern } from '../each-database.ts';
 import { printResult } from '../terminal/output.ts';
 import { withWaitingNotice } from '../terminal/waiting-notice.ts';
@@ -41,10 +42,10 @@ export const checkCommand: Command = {
   usage:
     "quorate migrate check -m PATH [-s HOST:PORT,… -d DATABASE|'PATTERN' [--dry-run]] [options]",
   description: [
-    'Without --servers, applies the migrations to an empty database in memory, and reports statements that fail or lose data, ' +
+    'Without a cluster, applies the migrations to an empty database in memory, and reports statements that fail or lose data, ' +
       'and why a migration would have to wait for older instances. ' +
       'With a database, also reports whether this build of the application could use the database, which migrations it would apply, and which running instances would block them.',
-    'With --dry-run, one node applies the pending migrations to a private copy of its data, ' +
+    'With --dry-run, one node (by default the one that runs on ./quorate-data) applies the pending migrations to a private copy of its data, ' +
       'and reports what changes, what fails, and how long writers would be blocked.',
     'The database is not modified. docs/migrations/check-migrations.md explains the findings.',
     'With a pattern, checks every matching database and groups those with the same result. The worst result determines the exit code.',
@@ -66,8 +67,13 @@ export const checkCommand: Command = {
     "quorate migrate check -m migrations -s 127.0.0.1:9001 -d 'customer-*' --dry-run",
   ],
   maxArguments: 0,
-  run: (input) => (input.has('servers') ? check(input) : checkSql(input)),
+  run: runCheck,
 };
+
+async function runCheck(given: CommandInput): Promise<number> {
+  const input = given.has('dry-run') ? await withDevelopmentDatabase(given) : given;
+  return await (input.has('servers') ? check(input) : checkSql(input));
+}
 
 export async function checkSql(input: CommandInput): Promise<number> {
   const since = input.text('since');

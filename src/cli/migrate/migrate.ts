@@ -35,5 +35,8 @@ export const migrateCommand = commandGroup({
       ...decisionCommands,
     ].map(findingDevelopmentNode),
   ],
-  hiddenSubcommands: [...formerCheckCommands, waitCommand, ...hiddenDecisionCommands],
+  hiddenSubcommands: [
+    ...formerCheckCommands,
+    ...[waitCommand, ...hiddenDecisionCommands].map(findingDevelopmentNode),
+  ],
 });

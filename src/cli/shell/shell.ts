@@ -78,7 +78,7 @@ export const sqlShellCommand: Command = {
 };
 
 async function runShell(input: CommandInput): Promise<number> {
-  const local = input.has('servers') ? undefined : await developmentAddress();
+  const local = await developmentAddress(input);
   const connection = connectionOrLocal(input, local);
   // A script's statements must go to the same database each time.
   const mayChoose = local !== undefined && input.positionals.length === 0 && process.stdin.isTTY;

@@ -172,6 +172,8 @@ export interface NodeProfile {
   readonly wantedRoles?: { readonly voters: number; readonly standbys: number } | undefined;
   /** URL of the node's dashboard, if it has one. */
   readonly dashboard?: string | undefined;
+  /** Tells the node's data directory from others on its host, such as a copy. Older releases do not report it. */
+  readonly directoryId?: string | undefined;
   /** Free bytes on the disk of the node's data directory, and the size of that disk. */
   readonly freeBytes?: number | undefined;
   readonly diskBytes?: number | undefined;

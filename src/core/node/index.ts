@@ -13,6 +13,7 @@ export {
   timersOf,
 } from './options.ts';
 export { checkNotCloned } from './peers/clone-check.ts';
+export { askStatus } from './peers/probe.ts';
 export {
   ApplicationReads,
   type ApplicationReadsOptions,

@@ -1,11 +1,12 @@
 import { resolve } from 'node:path';
 import process from 'node:process';
-import { unknownVariableWarnings } from '../../app/index.ts';
+import { dropInNode, unknownVariableWarnings } from '../../app/index.ts';
 import { cannotOpen, isPlaceholder } from '../../common/platform/index.ts';
 import { FileSelection, type SelectedFile } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { refuseLateVariables, type Settings, settingsOf } from '../settings.ts';
 import { report } from '../standard-error.ts';
+import { Bridge } from './bridge.ts';
 import { isDeleted } from './deleted-files.ts';
 import { thisInstance } from './process-identity.ts';
 
@@ -16,17 +17,24 @@ let selection: FileSelection | undefined;
 export function processSettings(): Settings {
   if (settings === undefined) {
     for (const warning of unknownVariableWarnings(process.env)) report('warn', warning);
-    settings = settingsOf(process.env);
+    settings = settingsOf(process.env, exported('QUORATE_DEFAULT_ROOT'));
     // A child process may have another working directory.
     Object.assign(process.env, settings.variables);
     root();
+    const dir = settings.node?.dir;
+    dropInNode.isRunningOn = async (other) =>
+      other === dir && (await Bridge.get().request('runsNode', [])).value === true;
   }
   return settings;
 }
 
 /** Child processes inherit the default, in a variable of its own so that it does not pass for a setting. */
 function root(): string {
-  const variable = isRootSet() ? 'QUORATE_ROOT' : 'QUORATE_DEFAULT_ROOT';
+  return exported(isRootSet() ? 'QUORATE_ROOT' : 'QUORATE_DEFAULT_ROOT');
+}
+
+/** Returns the path in a variable, or else the working directory, and makes child processes inherit it. */
+function exported(variable: string): string {
   const path = resolve(process.env[variable]?.trim() ?? '');
   process.env[variable] = path;
   return path;

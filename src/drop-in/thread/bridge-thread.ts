@@ -59,6 +59,7 @@ async function admit(file: ReplicatedFile): Promise<string> {
 
 const handlers: Handlers = {
   start: (settings) => void clusterOf(settings),
+  runsNode: () => access?.runsNode() ?? false,
   join: (settings) => standby.join(clusterOf(settings)),
   becomeActive: (settings, lineage) => standby.becomeActive(clusterOf(settings), lineage),
   untilReplaced: (settings, token) => standby.untilReplaced(clusterOf(settings), token),

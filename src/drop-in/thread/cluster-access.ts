@@ -7,12 +7,14 @@ import {
   READY_MS,
   type SharedReplica,
   startConfiguredNode,
+  startDevelopmentNode,
+  startOrFindNode,
   takeOverNode,
 } from '../../app/index.ts';
 import type { Database } from '../../client/index.ts';
 import { QuorateError, sameAddress } from '../../common/base/index.ts';
 import type { Settings } from '../settings.ts';
-import { log } from '../standard-error.ts';
+import { log, logger } from '../standard-error.ts';
 import { LeaderWatch } from './leader-watch.ts';
 
 /** A database, and the watch that limits how long its calls wait for a leader. */
@@ -44,16 +46,24 @@ export class ClusterAccess {
   }
 
   async #open(): Promise<{ source: QuorateNode | ClusterClient; watch: LeaderWatch }> {
-    const { node: wanted, servers } = this.#settings;
-    const node = wanted && (await this.#start(wanted));
+    const { node: wanted, servers, development } = this.#settings;
+    const node = wanted && (await this.#startFirst(wanted));
     if (wanted !== undefined && !wanted.replica && node === undefined) {
-      await checkAddress(wanted);
+      if (development === undefined) await checkAddress(wanted);
       takeOverNode(wanted.dir, () => this.#start(wanted), this.#closing.signal).catch(
         () => undefined,
       );
     }
     const source = node ?? openConfiguredClient(this.#settings, { log });
-    return { source, watch: new LeaderWatch(source.cluster, servers) };
+    return {
+      source,
+      watch: new LeaderWatch(source.cluster, development ? [development.dir] : servers),
+    };
+  }
+
+  async #startFirst(node: NonNullable<Settings['node']>): Promise<QuorateNode | undefined> {
+    if (this.#settings.development === undefined) return await this.#start(node);
+    return (await startOrFindNode(this.#settings, logger, () => this.#start(node))).node;
   }
 
   #start(node: NonNullable<Settings['node']>): Promise<QuorateNode | undefined> {
@@ -61,13 +71,17 @@ export class ClusterAccess {
     const share = (replica: SharedReplica): void => {
       this.#replica = replica;
     };
-    const usesLease = this.#settings.consistency === 'lease';
-    this.#node = startConfiguredNode(
-      options,
-      this.#settings.variables,
-      usesLease ? share : undefined,
-    );
+    const { consistency, development, variables } = this.#settings;
+    const program = { share: consistency === 'lease' ? share : undefined };
+    this.#node =
+      development === undefined
+        ? startConfiguredNode(options, variables, program)
+        : startDevelopmentNode({ ...this.#settings, node: options }, logger, program.share);
     return this.#node;
+  }
+
+  async runsNode(): Promise<boolean> {
+    return (await this.#node.catch(() => undefined)) !== undefined;
   }
 
   /** Throws the errors of `startNode`. The first call also waits until an embedded node has found its cluster. */

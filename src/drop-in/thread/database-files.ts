@@ -13,6 +13,7 @@ import {
 } from '../../common/platform/index.ts';
 import { nameOfFile, naming } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
+import { locationOf } from '../settings.ts';
 import { report } from '../standard-error.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { type FileRecord, FileRecords, isOfOtherFile } from './file-records.ts';
@@ -69,9 +70,9 @@ export class DatabaseFiles {
     if (other === undefined) {
       this.#names.set(path, name);
       this.#paths.set(name, path);
-      const servers = file.settings.servers.join(',');
+      const where = locationOf(file.settings);
       const note = findsData ? '. The file is new, but that database already has tables' : '';
-      report('info', `${file.path} is the database "${name}" of the cluster at ${servers}${note}`);
+      report('info', `${file.path} is the database "${name}" of the cluster at ${where}${note}`);
     }
     return name;
   }

@@ -1,5 +1,6 @@
 /* The reasons why a file cannot be opened, each with its remedy. */
 
+import { dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { TLS_FILES } from '../../app/index.ts';
 import { type QuorateError, shellCommand, tlsPlaceholders } from '../../common/base/index.ts';
@@ -56,7 +57,7 @@ export function notImported(file: ReplicatedFile, name: string, hasObjects: bool
 }
 
 function importCommand({ path, settings }: ReplicatedFile, name: string): string {
-  const { variables, servers, node } = settings;
+  const { variables, servers, node, development } = settings;
   const inPackage = (relative: string): string =>
     fileURLToPath(new URL(relative, requireInstalled('quorate-bridge.cjs')));
   const flags = Object.entries(TLS_FILES).flatMap(([option, variable]) =>
@@ -66,8 +67,7 @@ function importCommand({ path, settings }: ReplicatedFile, name: string): string
     flags.push(...tlsPlaceholders({}));
   const restore = [
     'restore',
-    '--servers',
-    servers.join(','),
+    ...(development === undefined ? ['--servers', servers.join(',')] : []),
     ...flags,
     '--move',
     `--only=${name}`,
@@ -75,9 +75,13 @@ function importCommand({ path, settings }: ReplicatedFile, name: string): string
   ];
   const command = [inPackage('../../bin/quorate.js'), ...restore];
   if (node === undefined) return shellCommand`node ${command}`;
-  // An embedded node ends with the program that was refused, so the command has to run that node itself.
   const environment = Object.entries(variables).map(
     ([key, value]) => shellCommand`${key}=${value}`,
   );
+  // An embedded node ends with the program that was refused, so the command has to run that node itself.
+  if (development !== undefined) {
+    const change = shellCommand`cd ${dirname(development.dir)} && NODE_ENV=development`;
+    return [change, ...environment, shellCommand`node ${command}`].join(' ');
+  }
   return `${environment.join(' ')} ${shellCommand`node --require ${inPackage('quorate-register.cjs')} ${command}`}`;
 }

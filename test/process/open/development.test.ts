@@ -1,4 +1,5 @@
 import { once } from 'node:events';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { freeAddress } from '../../support/processes/processes.ts';
@@ -61,5 +62,95 @@ test('the node moves with its data when its port is taken', async () => {
   expect(await shop.script(DEVELOPMENT, COUNT)).toMatchObject({
     code: 0,
     stdout: '[{"items":2}]\n',
+  });
+});
+
+test('a project and its copy run together, each on its own data', async () => {
+  const original = new Shop();
+  const server = original.start(DEVELOPMENT);
+  await server.ask('query', ADD);
+  const copy = original.copy();
+  copy.migration('0002_price', 'ALTER TABLE item ADD price;');
+  const all = [1, 2, 3].map(() => copy.start(DEVELOPMENT));
+  for (const each of all) await each.ask('query', ADD);
+  for (const each of all) expect(await each.ask('query', COUNT)).toEqual([{ items: 4 }]);
+  expect(await server.ask('query', 'select * from item')).toEqual([{ name: 'lamp', color: null }]);
+});
+
+test('outside development, the copy of a running node is refused', async () => {
+  const original = new Shop();
+  await original.start(DEVELOPMENT).ask('query', ADD);
+  const args = ['start', '--dir', 'quorate-data', '--address', await freeAddress(), '--moved'];
+  expect(await original.copy().command(...args)).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining('DIRECTORY_OF_ANOTHER_NODE'),
+  });
+});
+
+test("a client does not follow its node's port to another copy of the project", async () => {
+  const original = new Shop();
+  await original.script(DEVELOPMENT, ADD);
+  const copy = original.copy();
+  const owner = copy.start(DEVELOPMENT);
+  await owner.ask('query', ADD);
+  const worker = copy.start(DEVELOPMENT);
+  await worker.ask('query', ADD);
+  worker.signal('SIGSTOP');
+  await owner.stop();
+  const server = original.start(DEVELOPMENT);
+  await server.ask('query', COUNT);
+  worker.signal('SIGCONT');
+  await expect.poll(() => worker.ask('query', COUNT), PATIENT).toEqual([{ items: 3 }]);
+  await worker.ask('query', ADD);
+  expect(await server.ask('query', COUNT)).toEqual([{ items: 1 }]);
+});
+
+test.each(['missing', 'empty', "drizzle-kit's empty"])(
+  'a folder of migrations that is %s gets a warning, and is read again later',
+  async (kind) => {
+    const shop = new Shop();
+    rmSync(shop.path('migrations'), { recursive: true });
+    if (kind === 'empty') mkdirSync(shop.path('migrations'));
+    if (kind.startsWith('drizzle')) {
+      mkdirSync(shop.path('migrations/meta'), { recursive: true });
+      writeFileSync(shop.path('migrations/meta/_journal.json'), '{"entries":[]}');
+    }
+    expect((await shop.script({ NODE_ENV: 'test' }, COUNT)).stderr).toContain('MIGRATION_FOLDER');
+    // The space is what `set NODE_ENV=development && node` leaves in cmd.
+    const server = shop.start({ NODE_ENV: 'development ' });
+    await server.says('there is no migration in');
+    expect(await server.ask('readiness')).toMatchObject({ state: 'serving' });
+    rmSync(shop.path('migrations'), { recursive: true, force: true });
+    mkdirSync(shop.path('migrations'));
+    shop.migration('0001_item', 'CREATE TABLE item (name TEXT);');
+    await expect.poll(() => server.ask('query', COUNT), PATIENT).toEqual([{ items: 0 }]);
+  },
+);
+
+test('every command that talks to a node finds the running one', async () => {
+  const shop = new Shop();
+  const http = await freeAddress();
+  const server = shop.start({ ...DEVELOPMENT, QUORATE_HTTP: http });
+  await server.ask('query', ADD);
+  const output = async (line: string): Promise<string> => {
+    const finished = await shop.command(...line.split(' '));
+    expect(finished, line).toMatchObject({ code: 0 });
+    return finished.stdout;
+  };
+  expect(await output('migrate check -m migrations --dry-run')).not.toBe('no findings\n');
+  await output('backup shop saved.sqlite');
+  await server.ask('query', ADD);
+  await output('restore --only shop --yes saved.sqlite');
+  await expect.poll(() => server.ask('query', COUNT), PATIENT).toEqual([{ items: 1 }]);
+  await output('copy shop second');
+  await output('delete second --yes');
+  await output('token add reports shop');
+  expect(await output('token list')).toContain('reports');
+  expect(await output('cluster list')).toContain('voter');
+  expect(await output('dashboard --print')).toBe(`http://${http}/dashboard/\n`);
+  await server.stop();
+  expect(await shop.command('delete', 'shop', '--yes')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('--servers is required'),
   });
 });

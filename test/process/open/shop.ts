@@ -1,10 +1,10 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
 import { freeAddress } from '../../support/processes/processes.ts';
-import { type Finished, Program } from '../../support/processes/program.ts';
+import { type Finished, PROGRAM, Program } from '../../support/processes/program.ts';
 import { directoryForTest } from '../../support/temporary-directory.ts';
 
 const APPLICATION = fileURLToPath(new URL('application.mjs', import.meta.url));
@@ -41,6 +41,19 @@ export class Shop {
   start(variables: NodeJS.ProcessEnv, ...args: readonly string[]): Instance {
     const env = { NODE_ENV: undefined, ...variables };
     return new Instance([process.execPath, APPLICATION, ...args], { cwd: this.directory, env });
+  }
+
+  /** Copies the project with its data, as a file manager does. That leaves out the socket of a running node. */
+  copy(): Shop {
+    const copy = new Shop();
+    const filter = (path: string): boolean => !path.endsWith('.live');
+    cpSync(this.directory, copy.directory, { recursive: true, filter });
+    return copy;
+  }
+
+  /** Runs `quorate` in the project's folder. */
+  command(...args: readonly string[]): Promise<Finished> {
+    return new Program([process.execPath, PROGRAM, ...args], { cwd: this.directory }).finish();
   }
 
   script(variables: NodeJS.ProcessEnv, sql: string): Promise<Finished> {

@@ -2,8 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { constants } from 'node:fs';
 import { open, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { codeOf, DiskError, ignore, type Logger, utf8 } from '../../base/index.ts';
+import { codeOf, DiskError, ignore, isHeldFile, type Logger, utf8 } from '../../base/index.ts';
 import { closeFile, diskError, openFile, urgentCall } from '../files/file-call.ts';
 import { processName } from '../process-name.ts';
 import { clearInterval, performance, setInterval } from '../timers/real-timers.ts';
@@ -104,7 +105,7 @@ export class DirectoryClaim {
   async release(): Promise<void> {
     this.#isReleased = true;
     clearInterval(this.#timer);
-    await removeClaim(this.#directory, this.#name);
+    await removeEndedClaim(this.#directory, this.#name);
     await this.#closeSocket?.();
   }
 
@@ -142,13 +143,14 @@ export class DirectoryClaim {
       }
       await sleep(POLL_MS);
     }
-    await removeClaim(this.#directory, rival);
+    await removeEndedClaim(this.#directory, rival);
   }
 
   async #isAlive(rival: string, owner: string): Promise<boolean> {
     const [, boot, lock] = CLAIM.exec(rival) ?? [];
     const [, ownBoot] = CLAIM.exec(this.#name) ?? [];
-    if (boot === ownBoot && boot !== UNKNOWN_BOOT) {
+    // Other systems have no boot id, and their lock also holds on a network share.
+    if (boot === ownBoot && (boot !== UNKNOWN_BOOT || process.platform !== 'linux')) {
       // The claim's owner held the flock on this same host. This process holds it now, so the owner has exited.
       if (lock === 'flock' && this.#options.isLocked) return false;
       const answer = await withSocket(this.#directory, rival, isHeld);
@@ -237,6 +239,13 @@ async function removeClaim(directory: string, name: string): Promise<void> {
   }
 }
 
+/** Leaves the file if a virus scanner holds it. Its owner writes no more, and the next owner removes it. */
+async function removeEndedClaim(directory: string, name: string): Promise<void> {
+  await removeClaim(directory, name).catch((error: unknown) => {
+    if (!isHeldFile(error)) throw error;
+  });
+}
+
 async function create(path: string, text: string): Promise<void> {
   const file = await open(path, 'wx', 0o600);
   // Ignore a failed write, as on a full disk: only the file's name matters.
@@ -249,12 +258,16 @@ async function bootId(): Promise<string> {
   return /^[0-9a-f]{8}/.exec(id)?.[0] ?? UNKNOWN_BOOT;
 }
 
-/** Calls `use` with a short /proc path to the Unix socket beside a claim file. Socket paths have at most 107 bytes. */
+/**
+ * Calls `use` with a short /proc path to the Unix socket beside a claim file, since socket paths have at most 107 bytes.
+ * Outside Linux, a claim has no socket.
+ */
 async function withSocket<T>(
   directory: string,
   claim: string,
   use: (path: string) => Promise<T>,
-): Promise<T> {
+): Promise<T | undefined> {
+  if (process.platform !== 'linux') return undefined;
   const parent = await open(directory);
   return await use(`/proc/self/fd/${parent.fd}/${claim}${SOCKET_SUFFIX}`).finally(() =>
     parent.close(),

@@ -24,31 +24,49 @@ const OPEN_ATTEMPTS = 30;
 const OPEN_PAUSE_MS = 100;
 
 export interface DirectoryLock extends DiskLock {
-  /** The file that names this process as the directory's owner, checked before each write; undefined = not needed. */
-  readonly claim: DirectoryClaim | undefined;
+  /** The file that names this process as the directory's owner, checked before each write. */
+  readonly claim: DirectoryClaim;
+}
+
+interface SystemLock extends DiskLock {
+  /** False for the fallback, which only other processes of Quorate on this host see. */
+  readonly isLocked: boolean;
 }
 
 /**
- * Locks a directory for this process (disk-format.md §10) with the same BSD lock as C dqlite, so that only one node of
- * either kind runs on it. Node.js has no flock call, so the program `flock` locks an inherited descriptor, and the lock
- * stays with this process when that program ends. A claim file, which names the directory's owner, keeps out processes
- * that do not see the lock.
+ * Locks a directory for this process (disk-format.md §10). A claim file, which names the directory's owner, keeps out
+ * processes that do not see the system's lock, and shows the owner when the directory has been deleted.
  *
- * `lost` is called once if another process takes over the directory anyway. Throws DiskError ELOCKED if another process
- * (or this one) holds the lock.
+ * `lost` is called once if that happens, or if another process takes over the directory anyway. Throws DiskError ELOCKED
+ * if another process (or this one) holds the lock. With `triesOnce`, it does so at once on every system.
  */
 export async function lockDirectory(
   path: string,
   log: Logger,
   lost: (error: DiskError) => void,
+  triesOnce = false,
 ): Promise<DirectoryLock> {
-  if (process.platform !== 'linux') return lockByOpening(path, log);
+  const lock = await (process.platform === 'linux'
+    ? lockByFlock(path, log)
+    : lockByOpening(path, log, triesOnce ? 1 : OPEN_ATTEMPTS));
+  try {
+    const claim = await DirectoryClaim.take(path, { isLocked: lock.isLocked, log, lost });
+    return { claim, release: () => claim.release().finally(lock.release) };
+  } catch (error) {
+    await lock.release();
+    throw diskError(error, `lock ${path}`);
+  }
+}
+
+/**
+ * Takes the same BSD lock as C dqlite, so that only one node of either kind runs on the directory. Node.js has no flock
+ * call, so the program `flock` locks an inherited descriptor, and the lock stays with this process when that program ends.
+ */
+async function lockByFlock(path: string, log: Logger): Promise<SystemLock> {
   const file = join(path, LOCK_NAME);
   const descriptor = await openFile(file, OPEN_OR_CREATE);
   let closeSocket: (() => Promise<void>) | undefined;
-  let claim: DirectoryClaim | undefined;
   const release = async (): Promise<void> => {
-    await claim?.release();
     await closeSocket?.();
     await closeFile(file, descriptor);
   };
@@ -57,8 +75,7 @@ export async function lockDirectory(
     if (status === FLOCK_CONFLICT)
       throw lockedError(path, await ownerOf(path).catch(() => undefined));
     if (status !== 0) closeSocket = await lockBySocket(path, log);
-    claim = await DirectoryClaim.take(path, { isLocked: status === 0, log, lost });
-    return { claim, release };
+    return { isLocked: status === 0, release };
   } catch (error) {
     await release();
     throw diskError(error, `lock ${path}`);
@@ -76,16 +93,16 @@ function runFlock(descriptor: number): Promise<number | null> {
 }
 
 /** Takes the lock while opening the file, as macOS, BSD and Windows allow. C dqlite does not run on these systems. */
-async function lockByOpening(path: string, log: Logger): Promise<DirectoryLock> {
+async function lockByOpening(path: string, log: Logger, attempts: number): Promise<SystemLock> {
   const file = join(path, LOCK_NAME);
   const flags = process.platform === 'win32' ? UV_O_EXLOCK_WINDOWS : O_EXLOCK_BSD;
-  for (let attempt = 1; attempt <= OPEN_ATTEMPTS; attempt++) {
+  for (let attempt = 1; attempt <= attempts; attempt++) {
+    if (attempt > 1) await sleep(OPEN_PAUSE_MS);
     const descriptor = await openUnlessLocked(file, OPEN_OR_CREATE | flags);
     if (descriptor !== undefined) {
       log('debug', 'the data directory is locked by opening its lock file exclusively', { file });
-      return { claim: undefined, release: () => closeFile(file, descriptor) };
+      return { isLocked: true, release: () => closeFile(file, descriptor) };
     }
-    await sleep(OPEN_PAUSE_MS);
   }
   throw lockedError(path);
 }

@@ -40,6 +40,8 @@ export interface DiskOptions {
   readonly encryptionKey?: string | undefined;
   /** True if the files need not survive this process. */
   readonly skipsSyncs?: boolean | undefined;
+  /** True if the caller retries a lock that is taken, so that `lock` need not. */
+  readonly triesLockOnce?: boolean | undefined;
 }
 
 /**
@@ -51,7 +53,7 @@ export async function openDisk(path: string, options: DiskOptions = {}): Promise
   const info = await statPath(path);
   if (!info.isDirectory()) throw new DiskError('ENOTDIR', `${path} is not a directory`);
   const { log = silent } = options;
-  const disk = new RetryingDisk(new RealDisk(path, log), systemClock, log);
+  const disk = new RetryingDisk(new RealDisk(path, log, options.triesLockOnce), systemClock, log);
   return await withKeys(
     options.skipsSyncs ? new UnsyncedDisk(disk) : disk,
     options.encryptionKey,
@@ -85,13 +87,15 @@ function statPath(path: string): Promise<fs.Stats> {
 class RealDisk implements Disk {
   readonly path: string;
   readonly #log: Logger;
+  readonly #triesLockOnce: boolean;
   /** The file that names this process as the directory's owner while it holds the lock. Checked before each write. */
   claim: DirectoryClaim | undefined;
   readonly shortages: Shortages;
 
-  constructor(path: string, log: Logger) {
+  constructor(path: string, log: Logger, triesLockOnce = false) {
     this.path = path;
     this.#log = log;
+    this.#triesLockOnce = triesLockOnce;
     this.shortages = new Shortages(log);
   }
 
@@ -168,7 +172,7 @@ class RealDisk implements Disk {
   }
 
   async lock(lost: (error: DiskError) => void = () => undefined): Promise<DiskLock> {
-    const lock = await lockDirectory(this.path, this.#log, lost);
+    const lock = await lockDirectory(this.path, this.#log, lost, this.#triesLockOnce);
     this.claim = lock.claim;
     this.shortages.isEndless = true;
     return {

@@ -41,6 +41,7 @@ const PROFILE = objectOf({
   sharedSettings: optional(recordOf(text())),
   wantedRoles: optional(objectOf({ voters: count, standbys: count })),
   dashboard: optional(text()),
+  directoryId: optional(text()),
   freeBytes: optional(decimal),
   diskBytes: optional(decimal),
   residentBytes: optional(decimal),
