@@ -343,6 +343,7 @@ const SURROUNDINGS = {
       import { note } from './schema.js';
       const app = new Hono();`,
   },
+  'drizzle-write-under-a-lock': { files: projectOf('drizzle'), after: 'await database.close();' },
   'drizzle-better-auth': besideSetUp('drizzle', SIGN_UP, {
     'drizzle/0000_note.sql': `CREATE TABLE user (id, createdAt, updatedAt, name, email, emailVerified, image);
       CREATE TABLE session (id, createdAt, updatedAt, userId, token, expiresAt, ipAddress, userAgent);
