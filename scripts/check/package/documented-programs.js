@@ -69,7 +69,7 @@ export async function runFirstHour(project) {
   const directory = join(project, 'first-hour');
   mkdirSync(directory);
   const [migration] = blocks(`${TUTORIAL}#2-write-the-service`, 'sh');
-  const words = migration.match(/'[^']*'|\S+/g).map((word) => word.replaceAll("'", ''));
+  const words = migration.match(/"[^"]*"|\S+/g).map((word) => word.replaceAll('"', ''));
   run(bin(project, 'quorate'), words.slice(words.indexOf('quorate') + 1), directory);
   for (const code of blocks(TUTORIAL, 'js')) {
     const [, file] = /^\/\/ (\S+\.mjs):/.exec(code) ?? [];

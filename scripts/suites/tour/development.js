@@ -1,6 +1,7 @@
 // A scenario of the tour with applications that run with NODE_ENV=development.
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cp } from 'node:fs/promises';
 import { LIMIT_MS, NOTES } from './site.js';
 
 const ENTRY = new URL('../../../dist/app/quorate.js', import.meta.url);
@@ -27,7 +28,7 @@ export async function twoProjects(site) {
   mkdirSync(site.path('shop'));
   writeFileSync(site.path('shop', 'app.mjs'), APPLICATION);
   await expectScript('shop', 1);
-  cpSync(site.path('shop'), site.path('copy'), { recursive: true });
+  await cp(site.path('shop'), site.path('copy'), { recursive: true });
 
   const server = start('shop', 'serve');
   await server.says('2 notes', LIMIT_MS);
