@@ -19,7 +19,7 @@ export function fts5ContentOption(create: string): string | undefined {
 /** Returns an option of an FTS5 table; undefined if it is not set, or if `create` defines something else. */
 export function fts5Option(
   create: string,
-  name: 'content' | 'content_rowid' | 'columnsize',
+  name: 'content' | 'content_rowid' | 'columnsize' | 'locale' | 'contentless_unindexed',
 ): string | undefined {
   const option = fts5Arguments(create)?.find((part) => isAt(part, 0, name, '='));
   return option && (option[2]?.written ?? '');

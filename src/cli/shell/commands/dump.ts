@@ -5,6 +5,7 @@ import {
   classify,
   foldCase,
   fts5ContentOption,
+  fts5Option,
   plainIdentifier,
   quoteIdentifier,
   quoteText,
@@ -12,6 +13,7 @@ import {
   sqlValue,
 } from '../../../common/sql/index.ts';
 import { UsageError } from '../../../settings/index.ts';
+import { contentInsert } from '../load/content-rows.ts';
 import { literalRows } from '../load/exact-values.ts';
 import { computedColumns, fts5Command, indexedRows } from '../load/external-index.ts';
 import { hasHiddenRowids, mayReferTo } from '../load/rowids.ts';
@@ -139,7 +141,9 @@ class Dump {
   async #virtualRows({ name, sql }: SchemaObject): Promise<void> {
     const content = fts5ContentOption(sql);
     const table = plainIdentifier(name);
-    if (content === undefined) await this.#rows(name, true);
+    if (content === undefined && fts5Option(sql, 'locale') === '1')
+      await this.#rowsWithLocales(name);
+    else if (content === undefined) await this.#rows(name, true);
     else if (content === '')
       this.#line(`-- left out: ${table}, which is a contentless full-text table (content='')`);
     else {
@@ -151,6 +155,17 @@ class Dump {
         console.error(note);
       }
     }
+  }
+
+  /** Only the shadow table has the locales as values. */
+  async #rowsWithLocales(name: string): Promise<void> {
+    const connection = this.#connection;
+    const shadow = `${name}_content`;
+    const columns = await columnNames(connection, name);
+    const stored = await columnNames(connection, shadow);
+    const options = { rowid: 'id', signal: this.#session.signal };
+    for await (const row of literalRows(connection, shadow, stored, options))
+      this.#line(`${contentInsert(name, columns, stored, row)};`);
   }
 
   async #whyNotRebuilt(

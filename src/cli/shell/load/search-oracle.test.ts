@@ -184,6 +184,28 @@ test('a contentless index loads from a dump that says sqlite_master, as those of
   });
 });
 
+test.each([
+  ['locale = 1', '', ''],
+  ['locale = 1', 'VACUUM;', ''],
+  ['locale = 1', '', '--data-only'],
+  ["content = '', contentless_unindexed = 1", '', ''],
+  ["content = '', contentless_unindexed = 1", 'VACUUM;', ''],
+])('an index keeps its locales and unindexed values: %j %j %j', async (...variant) => {
+  const [options, vacuum, dumpOption] = variant;
+  const name = `locale-${variant.map(({ length }) => length).join('-')}`;
+  const create = `CREATE VIRTUAL TABLE page USING fts5(title, n UNINDEXED, body, ${options});`;
+  const inLocale = (locale: string, text: string): string =>
+    options.startsWith('locale') ? `fts5_locale('${locale}', '${text}')` : `'${text}'`;
+  const rows = `INSERT INTO page(rowid, title, n, body) VALUES
+    (2, ${inLocale('de', 'Apfel')}, 1.5, 'fig'), (5, 7, x'00', ${inLocale('fr', 'figue')}), (6, NULL, NULL, 'fig');`;
+  const look = `SELECT rowid, quote(title), quote(n), quote(body), fts5_get_locale(page, 0), fts5_get_locale(page, 2)
+    FROM page('fig*') ORDER BY rowid;`;
+  const { text } = await world.run(name, `${create}${rows}${vacuum}\n.dump ${dumpOption}`);
+  const expected = await world.run(name, look);
+  expect(expected).toEqual({ text: expect.stringMatching(/^2.*\n5.*\n6.*\n$/), error: '' });
+  expect(await world.run(`${name}-copy`, (dumpOption && create) + text + look)).toEqual(expected);
+});
+
 test('a damaged index is refused', async () => {
   const { text } = await world.run('damaged', `${TABLES}${ROWS}${REBUILD}.dump`);
   const lacking = text.replace(/^INSERT INTO search_data VALUES\(\d{3,},.*$/m, '');

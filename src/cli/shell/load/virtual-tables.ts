@@ -12,11 +12,13 @@ import {
   isOn,
   nameAt,
   nameIn,
+  namesIn,
   quoteIdentifier,
   unquoted,
   wordsOf,
 } from '../../../common/sql/index.ts';
 import type { ExternalIndex } from '../../../host/index.ts';
+import { contentInsert } from './content-rows.ts';
 import { literalRows } from './exact-values.ts';
 import { fts5Command, indexedRows } from './external-index.ts';
 import { loadIndex } from './load-index.ts';
@@ -166,7 +168,8 @@ export class VirtualTables {
     await connection.execute(create);
     if (module !== 'fts5' && !module.startsWith('rtree')) return;
     const columns = await columnNames(connection, name);
-    if (module === 'fts5') this.#tables.set(foldCase(name), fts5Table(name, columns, create));
+    if (module === 'fts5')
+      this.#tables.set(foldCase(name), await fts5Table(connection, name, columns, create));
     else {
       // Count the R*Tree columns that are not coordinates (id and auxiliary ones), using its `_rowid` shadow table.
       const others = (await columnNames(connection, `${name}_rowid`)).length - 1;
@@ -185,7 +188,8 @@ function shadowSuffixes(module: string, create: string): string[] {
   if (module.startsWith('rtree')) return ['node', 'rowid', 'parent'];
   if (module !== 'fts5') return [];
   const suffixes = ['data', 'idx', 'config'];
-  if (fts5ContentOption(create) === undefined) suffixes.push('content');
+  const storesUnindexed = fts5Option(create, 'contentless_unindexed') === '1';
+  if (fts5ContentOption(create) === undefined || storesUnindexed) suffixes.push('content');
   if (fts5Option(create, 'columnsize') !== '0') suffixes.push('docsize');
   return suffixes;
 }
@@ -202,9 +206,15 @@ function emptied(table: string): string {
 }
 
 /** Restores an FTS5 table from its shadow tables: https://www.sqlite.org/fts5.html#fts5_data_structures */
-function fts5Table(name: string, columns: readonly string[], create: string): ShadowedTable {
+async function fts5Table(
+  connection: DatabaseConnection,
+  name: string,
+  columns: readonly string[],
+  create: string,
+): Promise<ShadowedTable> {
   const content = fts5ContentOption(create);
-  if (content === undefined) return tableWithContent(name, columns);
+  if (content === undefined)
+    return tableWithContent(name, columns, await columnNames(connection, `${name}_content`));
   const key = fts5Option(create, 'content_rowid') ?? 'rowid';
   return indexWithoutContent({ name, create, columns, content, key });
 }
@@ -215,25 +225,20 @@ function configured(name: string, rows: readonly string[]): string {
   return `INSERT INTO ${table}(${table}, rank) SELECT * FROM (VALUES${rows.join(',')}) WHERE column1 <> 'version'`;
 }
 
-function tableWithContent(name: string, columns: readonly string[]): ShadowedTable {
+/** `stored` are the columns of its shadow table `_content`. */
+function tableWithContent(
+  name: string,
+  columns: readonly string[],
+  stored: readonly string[],
+): ShadowedTable {
   const table = quoteIdentifier(name);
   let hasOwnRows = false;
-  /** Maps a column of the `_content` shadow table (id, c0, c1, …) to the column of the FTS5 table itself. */
-  const columnOf = (written: string): string => {
-    const own = foldCase(nameIn(written.trim()));
-    if (own === 'id') return 'rowid';
-    const column = columns[Number(own.slice(1))];
-    return column === undefined ? written : quoteIdentifier(column);
-  };
   return {
     insert: (suffix, { columns: written, rows }) => {
       if (suffix === 'config') return [configured(name, rows)];
       if (suffix !== 'content') return [];
-      const names =
-        written === ''
-          ? ['rowid', ...columns.map(quoteIdentifier)]
-          : written.slice(1, -1).split(',').map(columnOf);
-      const insert = `INSERT INTO ${table}(${names.join(',')}) VALUES${rows.join(',')}`;
+      const names = written === '' ? stored : namesIn(wordsOf(written), 0);
+      const insert = contentInsert(name, columns, names, rows.join(','));
       if (hasOwnRows) return [insert];
       hasOwnRows = true;
       return [emptied(table), insert];
