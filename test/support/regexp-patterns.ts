@@ -5,7 +5,24 @@ import { type Random, randomBelow } from '../../src/common/base/index.ts';
 const CHARACTERS = [...'aAbkK\u212as\u017f1_ -.\n\u00a0éÉσςΣßẞ😀'];
 const ATOMS = String.raw`a A b k s 1 é Σ ß 😀 . \. \d \D \w \W \s \S \n \x41 \u00e9 \u{1F600} [ab] [^a] [a-k] [^\W1] [\s\-] [.a-] [α-ω] [^😀]`;
 const ANCHORS = ['^', '$', '\\b', '\\B'];
-const REPETITIONS = ['', '', '', '', '*', '+', '?', '*?', '{2}', '{0,2}', '{1,}', '{0}', '{1,2}?'];
+const REPETITIONS = [
+  '',
+  '',
+  '',
+  '',
+  '*',
+  '+',
+  '?',
+  '*?',
+  '{2}',
+  '{0,2}',
+  '{1,}',
+  '{0}',
+  '{1,2}?',
+  '{3}',
+  '{2,4}',
+  '{3,}',
+];
 
 function pick<T>(random: Random, items: readonly T[]): T {
   return items[randomBelow(random, items.length)];

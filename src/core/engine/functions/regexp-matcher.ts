@@ -1,4 +1,5 @@
 import { caseVariants } from '../../../common/unicode/index.ts';
+import { advanced, type Counts, hasEnough, type Repetition, withZero } from './regexp-counts.ts';
 import {
   type Anchor,
   type CharacterClass,
@@ -11,9 +12,11 @@ import {
 
 /** Limits the length of a pattern, and its size with the repetitions written out. That bounds the work for one character. */
 const SIZE_MAX = 10_000;
-/** A matcher forgets its states when they take about this many words of memory. */
+/** A matcher forgets its states when they take about this many words of memory, besides one state for each node. */
 const CACHE_WORDS_MAX = 100_000;
 const STATE_WORDS = 160;
+const NODE_WORDS = 32;
+const RANGE_WORDS = 10;
 const TRANSITION_WORDS = 4;
 /** Work is counted in characters that take a known transition. Compiling or visiting a node takes as long as this many. */
 const NODE_WORK = 16;
@@ -31,6 +34,13 @@ interface Node {
   readonly id: number;
   readonly test: CharacterSet | Anchor | undefined;
   readonly next: Node[];
+  /** Set if the node stands for all repetitions of its set, which a state then counts. */
+  readonly repetition?: Repetition;
+}
+
+interface Counter extends Node {
+  readonly test: CharacterSet;
+  readonly repetition: Repetition;
 }
 
 /** A state, or once that is certain, whether the text matches. */
@@ -39,6 +49,7 @@ type Successor = State | boolean;
 /** All nodes that the text so far has reached. */
 interface State {
   readonly nodes: readonly Node[];
+  readonly counters: readonly (readonly [Counter, Counts])[];
   readonly before: Side;
   /** The known successors for END and the ASCII characters, at their code plus one. */
   readonly ascii: (Successor | undefined)[];
@@ -67,8 +78,13 @@ export class Matcher {
     const { pattern, ignoresCase } = parsePattern(source);
     this.#ignoresCase = ignoresCase;
     this.#first = this.#compile(pattern, this.#matched);
-    this.#start = this.#stateOf([], 'edge');
+    this.#start = this.#stateOf([], [], 'edge');
     report((source.length + this.#size) * NODE_WORK);
+  }
+
+  /** Returns about how many words of memory it takes. */
+  words(): number {
+    return this.#cacheWords + this.#size * NODE_WORDS;
   }
 
   test(text: string, report: ReportWork): boolean {
@@ -88,8 +104,9 @@ export class Matcher {
     return state;
   }
 
-  #node(next: Node[], test?: Node['test']): Node {
-    if (++this.#size > SIZE_MAX)
+  #node(next: Node[], test?: Node['test'], size = 1): Node {
+    this.#size += size;
+    if (this.#size > SIZE_MAX)
       throw patternError('it is too large with its repetitions written out: lower their counts');
     return { id: this.#size, test, next };
   }
@@ -115,6 +132,10 @@ export class Matcher {
   }
 
   #repeat({ item, min, max }: Extract<Pattern, { kind: 'repeat' }>, next: Node): Node {
+    if (item.kind === 'set') {
+      const size = 1 + (max === Infinity ? min : max);
+      return { ...this.#node([next], item, size), repetition: { min, max } };
+    }
     let first = this.#node([next]);
     if (max === Infinity) first.next.push(this.#compile(item, first));
     else for (let i = min; i < max; i++) first = this.#node([this.#compile(item, first), next]);
@@ -122,41 +143,60 @@ export class Matcher {
     return first;
   }
 
-  #stateOf(nodes: readonly Node[], before: Side): State {
-    const name = `${before} ${nodes.map(({ id }) => id).join()}`;
+  #stateOf(nodes: State['nodes'], counters: State['counters'], before: Side): State {
+    const counted = counters.map(([{ id }, counts]) => `${id}:${counts.join()}`);
+    const name = `${before} ${nodes.map(({ id }) => id).join()} ${counted.join(' ')}`;
     const known = this.#states.get(name);
     if (known !== undefined) return known;
-    const state: State = { nodes, before, ascii: new Array(ASCII + 1), others: new Map() };
+    const state: State = {
+      nodes,
+      counters,
+      before,
+      ascii: new Array(ASCII + 1),
+      others: new Map(),
+    };
     this.#states.set(name, state);
-    this.#cacheWords += STATE_WORDS + 2 * nodes.length;
+    this.#cacheWords += STATE_WORDS + 2 * nodes.length + RANGE_WORDS * rangesIn(counters);
     return state;
   }
 
   /** Computes the successor of a state for a character or END, and remembers it. */
   #learn(state: State, code: number, report: ReportWork): Successor {
-    if (this.#cacheWords > CACHE_WORDS_MAX) {
+    if (this.#cacheWords > CACHE_WORDS_MAX + this.#size * STATE_WORDS) {
       this.#states.clear();
       this.#cacheWords = 0;
-      this.#start = this.#stateOf([], 'edge');
+      this.#start = this.#stateOf([], [], 'edge');
     }
     const character = new Character(code, this.#ignoresCase);
     // A match may begin at any position. The loop also visits the nodes that it adds.
     const reached = new Set([this.#first, ...state.nodes]);
+    const counting = new Map(state.counters);
+    for (const [{ next, repetition }, counts] of counting)
+      if (hasEnough(counts, repetition)) reached.add(next[0]);
     const after = new Set<Node>();
-    for (const { test, next } of reached) {
-      if (test?.kind === 'set') {
+    for (const node of reached) {
+      const { test, next } = node;
+      if (isCounter(node)) {
+        counting.set(node, withZero(counting.get(node)));
+        if (node.repetition.min === 0) reached.add(next[0]);
+      } else if (test?.kind === 'set') {
         if (character.isIn(test)) after.add(next[0]);
       } else if (test === undefined || holds(test, state.before, character.side)) {
-        for (const node of next) reached.add(node);
+        for (const each of next) reached.add(each);
       }
     }
     const nodes = [...after].sort((one, other) => one.id - other.id);
+    const counters = countersAfter(counting, character);
     const successor =
-      reached.has(this.#matched) || (code !== END && this.#stateOf(nodes, character.side));
+      reached.has(this.#matched) ||
+      (code !== END && this.#stateOf(nodes, counters, character.side));
     if (code < ASCII) state.ascii[code + 1] = successor;
-    else state.others.set(code, successor);
-    this.#cacheWords += TRANSITION_WORDS;
-    report((reached.size + character.classesTested + TRANSITION_WORDS) * NODE_WORK);
+    else {
+      state.others.set(code, successor);
+      this.#cacheWords += TRANSITION_WORDS;
+    }
+    const visited = reached.size + rangesIn(state.counters) + character.classesTested;
+    report((visited + TRANSITION_WORDS) * NODE_WORK);
     return successor;
   }
 }
@@ -189,6 +229,26 @@ class Character {
       ranges.some(([first, last]) => code >= first && code <= last),
     );
   }
+}
+
+function isCounter(node: Node): node is Counter {
+  return node.repetition !== undefined;
+}
+
+function countersAfter(
+  counting: ReadonlyMap<Counter, Counts>,
+  character: Character,
+): State['counters'] {
+  const counters: [Counter, Counts][] = [];
+  for (const [counter, counts] of counting) {
+    const after = character.isIn(counter.test) ? advanced(counts, counter.repetition) : [];
+    if (after.length > 0) counters.push([counter, after]);
+  }
+  return counters.sort(([one], [other]) => one.id - other.id);
+}
+
+function rangesIn(counters: State['counters']): number {
+  return counters.reduce((sum, [, counts]) => sum + counts.length, 0);
 }
 
 function holds({ kind }: Anchor, before: Side, after: Side): boolean {

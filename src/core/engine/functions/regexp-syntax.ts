@@ -59,7 +59,24 @@ const ANCHORS: readonly Anchor['kind'][] = ['^', '$', '\\b', '\\B'];
 const DEPTH_MAX = 50;
 const COUNTS = /\{(\d{1,9})(,(\d{1,9})?)?\}/y;
 const HEXADECIMAL = /x([\da-fA-F]{2})|u([\da-fA-F]{4})|u\{([\da-fA-F]{1,6})\}/y;
-const POSIX_CLASS = /\[[:.=]/y;
+const POSIX_CLASS = /\[(?::([a-z]+):\]|[:.=])/y;
+/** What to write in brackets for each class of POSIX. */
+const POSIX_SPELLINGS: ReadonlyMap<string, string> = new Map([
+  ['alnum', '0-9A-Za-z'],
+  ['alpha', 'A-Za-z'],
+  ['ascii', '\\x00-\\x7f'],
+  ['blank', '\\x20\\t'],
+  ['cntrl', '\\x00-\\x1f\\x7f'],
+  ['digit', '0-9'],
+  ['graph', '!-~'],
+  ['lower', 'a-z'],
+  ['print', '\\x20-~'],
+  ['punct', '!-/:-@\\[-`{-~'],
+  ['space', '\\s'],
+  ['upper', 'A-Z'],
+  ['word', '\\w'],
+  ['xdigit', '0-9A-Fa-f'],
+]);
 const RANGE_DASH = /-(?!\])/y;
 const PUNCTUATION = /^[ -/:-@[-`{-~]$/;
 
@@ -169,8 +186,8 @@ class Parser {
     if (this.#take(']')) this.#refuse('write "]" in brackets as "\\]"');
     const classes: CharacterClass[] = [];
     while (!this.#take(']')) {
-      if (this.#takeMatch(POSIX_CLASS))
-        this.#refuse('classes such as [:alpha:] are not supported: list the characters instead');
+      const posix = this.#takeMatch(POSIX_CLASS);
+      if (posix !== null) this.#refuse(posixRefusal(posix[1]));
       const first = this.#character();
       classes.push(this.#takeMatch(RANGE_DASH) ? this.#rangeFrom(first) : classOf(first));
     }
@@ -201,6 +218,14 @@ class Parser {
       this.#refuse(`${digits} is not a character: write one beyond FFFF as in "\\u{1F600}"`);
     return code;
   }
+}
+
+function posixRefusal(name = ''): string {
+  const spelling = POSIX_SPELLINGS.get(name);
+  if (spelling === undefined)
+    return 'classes such as [:alpha:] are not supported: list the characters instead';
+  const limit = name === 'space' ? '' : ', which has only ASCII characters';
+  return `the class [:${name}:] is not supported: write [[:${name}:]] as [${spelling}]${limit}`;
 }
 
 function classOf(item: number | CharacterClass): CharacterClass {
