@@ -79,6 +79,19 @@ test.each([
   expect(await list(FOUND)).toBe('banana');
 });
 
+test.each([', content = note', ", content = ''", ''])(
+  'the first remedy for fts5(body%s) is to copy the rowids',
+  async (options) => {
+    const { deploy, list } = await notes(options);
+    expect(await deploy([sqlMigration('1', copied())])).toMatch(
+      /wrong rows\. To keep them, add rowid to both column lists/,
+    );
+    const sql = copied('(rowid, id, body) select rowid, id, body');
+    expect(await deploy([sqlMigration('1', sql)])).toBe('applied');
+    expect(await list(FOUND)).toBe('banana,banana draft');
+  },
+);
+
 test('an index over a view is watched too', async () => {
   const { db, deploy } = await notes(', content = shown, content_rowid = n');
   const view = 'create view shown as select rowid as n, body from note;';

@@ -24,6 +24,9 @@ const SAVED_CHARACTERS = 64;
 /** The identity for a table that has lost the columns of all others. Any row under a new number may then be a missing one. */
 const ANY_ROW = "''";
 const HAS_VIRTUAL_TABLE = "select 1 from main.sqlite_schema where type = 'table' and rootpage = 0";
+const COPY_ROWIDS =
+  'To keep them, add rowid to both column lists of the INSERT … SELECT that copies the rows. ' +
+  'If you cannot, fill the index again, which keeps the migration from running online';
 
 interface Snapshot extends RowidIndex {
   /** A temporary table with each row's number, and its value of each of the `identities`. */
@@ -184,13 +187,14 @@ function refusalOf({ index, source, mayBePartial }: Snapshot, sql: InternalSql):
   const name = plainIdentifier(index.written);
   const command = (word: string): string => `INSERT INTO ${name}(${name}) VALUES('${word}')`;
   const cause = `the migration gives rows of ${source} other rowids, so the index ${index.written} would find the wrong rows`;
+  const advice = `${cause}. ${COPY_ROWIDS}. At its end, add`;
   const clear =
     fts5Option(index.definition, 'content') === undefined
       ? `DELETE FROM ${name}`
       : command('delete-all');
   const refill = `${clear}; and then an INSERT … SELECT of the rows that belong in the index`;
-  if (!canRebuild(sql, index)) return `${cause}. At its end, add ${refill}`;
-  const rebuild = `${cause}. At its end, add ${command('rebuild')}`;
+  if (!canRebuild(sql, index)) return `${advice} ${refill}`;
+  const rebuild = `${advice} ${command('rebuild')}`;
   return mayBePartial
     ? `${rebuild}; that makes all rows searchable, also any that the index leaves out now. To keep those out, instead add ${refill}`
     : rebuild;
