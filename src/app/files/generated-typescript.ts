@@ -1,13 +1,13 @@
 /*
  * TypeORM writes its migrations for the TypeScript compiler. Node only strips types, and fails on three things in them:
- * the import of two types without the word `type`, `import` in a CommonJS package, and an index file whose imports lack
- * the extension `.ts`. Such a file is imported a second time, with hooks that allow these.
+ * the import of two types without the word `type`, `import` in a CommonJS package, and imports that lack the extension
+ * `.ts`. Such a file is imported a second time, with hooks that allow these, also in the files that it imports.
  */
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import nodeModule from 'node:module';
 import process from 'node:process';
-import { pathToFileURL } from 'node:url';
-import { codeOf } from '../../common/base/index.ts';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { codeOf, messageOf } from '../../common/base/index.ts';
 
 interface Context {
   readonly parentURL?: string | undefined;
@@ -19,6 +19,7 @@ interface Resolved {
   readonly shortCircuit?: boolean;
 }
 
+type Exports = Readonly<Record<string, unknown>>;
 type Next<T> = (name: string, context: Context) => T;
 type RegisterHooks = (hooks: object) => { deregister(): void };
 
@@ -26,32 +27,71 @@ type RegisterHooks = (hooks: object) => { deregister(): void };
 const MARK = '?quorate';
 const EXTENSION = /(?:\.[jt]s)?$/;
 
-/** The URLs of the files that needed a second import. An index file must get the same classes from them. */
-const marked = new Set<string>();
+/** The URL under which each file was imported. An index file must get the same classes as the import of a migration. */
+const imported = new Map<string, string>();
+/** The marked URLs that each marked one imports. */
+const importsOf = new Map<string, Set<string>>();
 
-/** Whether the import of a file has failed before its code has run, and Node runs TypeScript itself. */
-export function mayBeGeneratedTypeScript(path: string, error: unknown): boolean {
-  const isUnlinked =
-    Object(error).name === 'SyntaxError' || codeOf(error) === 'ERR_MODULE_NOT_FOUND';
-  const stripsTypes = Boolean(Reflect.get(process.features, 'typescript'));
-  return isUnlinked && path.endsWith('.ts') && stripsTypes && 'registerHooks' in nodeModule;
+/** Node cannot run `file`, which is the imported one or among those that it imports. */
+export class UnsupportedTypeScript extends Error {
+  constructor(file: string, cause: unknown) {
+    super(`Node.js cannot run ${file} (${messageOf(cause)})`, { cause });
+  }
 }
 
-/** Imports a file for which `mayBeGeneratedTypeScript` holds. */
-export async function importGeneratedTypeScript(
-  path: string,
-): Promise<Readonly<Record<string, unknown>>> {
+/** Imports a module. Throws UnsupportedTypeScript, and the errors of `import`. */
+export async function importFile(path: string): Promise<Exports> {
+  const url = pathToFileURL(path).href;
+  if (!path.endsWith('.ts') || !canHookTypeScript()) return await import(url);
   // Node resolves symbolic links in the URLs of modules.
-  const url = pathToFileURL(realpathSync(path));
-  marked.add(url.href);
-  url.search = MARK;
+  const real = existsSync(path) ? pathToFileURL(realpathSync(path)).href : url;
+  if (imported.get(real) !== real + MARK) {
+    try {
+      const exported = await import(url);
+      imported.set(real, real);
+      return exported;
+    } catch (error) {
+      if (!isSyntaxError(error) && codeOf(error) !== 'ERR_MODULE_NOT_FOUND') throw error;
+    }
+  }
+  return await importWithHooks(markedUrl(real));
+}
+
+function canHookTypeScript(): boolean {
+  return Boolean(Reflect.get(process.features, 'typescript')) && 'registerHooks' in nodeModule;
+}
+
+function isSyntaxError(error: unknown): boolean {
+  return Object(error).name === 'SyntaxError';
+}
+
+function markedUrl(url: string): string {
+  imported.set(url, url + MARK);
+  return url + MARK;
+}
+
+async function importWithHooks(url: string): Promise<Exports> {
   const registerHooks: RegisterHooks = Reflect.get(nodeModule, 'registerHooks');
   const hooks = registerHooks({ resolve, load });
   try {
-    return await import(url.href);
+    return await import(url);
+  } catch (error) {
+    if (!isSyntaxError(error)) throw error;
+    throw new UnsupportedTypeScript(fileURLToPath(await sourceOf(messageOf(error), [url])), error);
   } finally {
     hooks.deregister();
   }
+}
+
+/** Follows the imports that fail with `message`, from the last URL of `path`. Node's error about a decorator names no file. */
+async function sourceOf(message: string, path: readonly string[]): Promise<string> {
+  const url = path[path.length - 1];
+  for (const each of importsOf.get(url) ?? []) {
+    if (path.includes(each)) continue;
+    const failure = await import(each).then(() => undefined, messageOf);
+    if (failure === message) return await sourceOf(message, [...path, each]);
+  }
+  return url;
 }
 
 function resolve(name: string, context: Context, next: Next<Resolved>): Resolved {
@@ -60,13 +100,14 @@ function resolve(name: string, context: Context, next: Next<Resolved>): Resolved
   if (name === 'typeorm')
     return { url: withTypeNames(next(name, context).url), shortCircuit: true };
   if (!name.startsWith('.')) return next(name, context);
-  const { href } = new URL(name.replace(EXTENSION, '.ts'), parentURL);
-  if (marked.has(href)) return { url: href + MARK, shortCircuit: true };
-  try {
-    return next(name, context);
-  } catch {
-    return next(href, context);
-  }
+  const sources = [name.replace(EXTENSION, '.ts'), `${name}/index.ts`];
+  const isFile = (each: string): boolean =>
+    statSync(new URL(each, parentURL), { throwIfNoEntry: false })?.isFile() === true;
+  const found = next([name, ...sources].find(isFile) ?? name, context);
+  if (!found.url.endsWith('.ts') || imported.get(found.url) === found.url) return found;
+  const url = markedUrl(found.url);
+  importsOf.set(parentURL, (importsOf.get(parentURL) ?? new Set<string>()).add(url));
+  return { url, shortCircuit: true };
 }
 
 function load(url: string, context: Context, next: Next<unknown>): unknown {

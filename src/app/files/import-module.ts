@@ -1,8 +1,7 @@
 import nodeModule from 'node:module';
 import { resolve } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { codeOf, messageOf, type QuorateError } from '../../common/base/index.ts';
-import { importGeneratedTypeScript, mayBeGeneratedTypeScript } from './generated-typescript.ts';
+import { importFile, UnsupportedTypeScript } from './generated-typescript.ts';
 
 /**
  * Imports a JavaScript module and returns its exports. `refused` creates the error to throw on failure. If this Node.js
@@ -24,7 +23,12 @@ export async function importModule(
     }
     // The reason becomes part of a message of one line, in which line breaks would be shown escaped.
     const reason = messageOf(cause).trim().replaceAll(/\s+/g, ' ');
-    throw refused(`cannot be loaded: ${reason}`, cause);
+    const remedy =
+      cause instanceof UnsupportedTypeScript
+        ? '. It only strips types, so it knows no decorators or enums, and a type must be imported with "import type". ' +
+          `To use those, compile the project and pass ${built} (docs/migrations/import-migrations.md#compiled-migrations)`
+        : '';
+    throw refused(`cannot be loaded: ${reason}${remedy}`, cause);
   }
 }
 
@@ -42,9 +46,8 @@ export function installedPackage(path: string, name: string): unknown {
 
 async function load(path: string): Promise<Readonly<Record<string, unknown>>> {
   try {
-    return await import(pathToFileURL(path).href);
+    return await importFile(path);
   } catch (error) {
-    if (mayBeGeneratedTypeScript(path, error)) return await importGeneratedTypeScript(path);
     if (!codeOf(error).startsWith('ERR_VM_DYNAMIC_IMPORT_CALLBACK_MISSING')) throw error;
     return requireInJest(path);
   }

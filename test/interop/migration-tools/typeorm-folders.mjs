@@ -1,18 +1,22 @@
 /*
- * node typeorm-folders.mjs
+ * node typeorm-folders.mjs ADDRESS QUORATE_COMMAND
  *
  * Writes a history with TypeORM's generator in each of its forms, and adds migrations that use the `QueryRunner`.
- * `openDatabase` must make of each folder what TypeORM's migrator makes of it on plain SQLite.
+ * `openDatabase` must make of each folder what TypeORM's migrator makes of it on plain SQLite. Then follows the advice for a
+ * migration that imports an entity.
  */
 import assert from 'node:assert/strict';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { execFile } from 'node:child_process';
+import { globSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { openDatabase } from 'quorate';
+import { promisify } from 'node:util';
+import { migrationsFromFolder, openDatabase, startNode } from 'quorate';
 import { DataSource, EntitySchema } from 'typeorm';
 import { MigrationGenerateCommand } from 'typeorm/commands/MigrationGenerateCommand.js';
 import { contentsOf } from './plain.mjs';
 
+const [address, command] = process.argv.slice(2);
 const root = join(import.meta.dirname, 'typeorm-folders');
 const plain = { type: 'better-sqlite3', database: join(root, 'plain.db') };
 const id = { type: Number, primary: true, generated: true };
@@ -130,4 +134,67 @@ for (const form of Object.keys(FORMS)) {
   );
 }
 for (const database of databases) await database.close();
+
+/** Writes a project whose first migration has a helper, which has one too. Its second one imports an entity. */
+function writeProject(type) {
+  const project = join(root, `helpers-${type}`);
+  const migration = (
+    number,
+    head,
+    body,
+  ) => `import { MigrationInterface, QueryRunner } from 'typeorm'; ${head}
+    export class Step170000000000${number} implements MigrationInterface { async up(runner: QueryRunner) { ${body} } }`;
+  const files = {
+    'package.json': JSON.stringify({ type }),
+    'migrations/1.ts': migration(
+      1,
+      "import { create } from '../helpers/index.js';",
+      'await create(runner);',
+    ),
+    'helpers/index.ts': "export * from './create.js';",
+    'helpers/create.ts': `import { QueryRunner } from 'typeorm';
+      export const create = (runner: QueryRunner) => runner.query('create table note (text)');`,
+    'entities/index.ts': "export * from './note.js';",
+    'entities/note.ts':
+      "import { Entity } from 'typeorm'; @Entity() export class Note { static first = 'hello'; }",
+  };
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(join(project, name, '..'), { recursive: true });
+    writeFileSync(join(project, name), text);
+  }
+  const insert = "await runner.query('insert into note values (?)', [Note.first]);";
+  return { project, second: migration(2, "import { Note } from '../entities/index.js';", insert) };
+}
+
+const node = await startNode({ temporary: true, address });
+const run = (program, cwd, ...args) =>
+  promisify(execFile)(process.execPath, [program, ...args], { cwd });
+for (const type of ['module', 'commonjs']) {
+  const { project, second } = writeProject(type);
+  const deploy = async (folder) => {
+    const migrations = await migrationsFromFolder(join(project, folder));
+    await using db = node.database(type, { schema: { migrations } });
+    await db.schema.ready();
+    return (await db.query('select text from note')).map(({ text }) => text);
+  };
+  assert.deepEqual(await deploy('migrations'), []);
+  writeFileSync(join(project, 'migrations/2.ts'), second);
+  await assert.rejects(
+    deploy('migrations'),
+    /cannot run \S+entities.note\.ts .* compile the project/,
+  );
+  if (type === 'commonjs') continue;
+  const options =
+    '--outDir dist --module nodenext --experimentalDecorators --noCheck --noResolve'.split(' ');
+  await run(
+    join(import.meta.dirname, 'node_modules/typescript/bin/tsc'),
+    project,
+    ...options,
+    ...globSync('*/*.ts', { cwd: project }),
+  );
+  const target = ['-m', 'dist/migrations', '-s', address, '-d', type];
+  await run(command, project, 'migrate', 'rerecord', '1', ...target, '--reason', 'compiled');
+  assert.deepEqual(await deploy('dist/migrations'), ['hello']);
+}
+await node.close();
 console.log(JSON.stringify(expected));
