@@ -99,6 +99,7 @@ const ENTRIES: ReadonlyMap<unknown, Rules> = new Map<string, Rules>([
     {
       ...COMMON,
       run: A_FUNCTION,
+      recreate: optional(TEXTS),
       idleMs: optional(['a number of milliseconds, 0 or more', (value) => Number(value) >= 0]),
     },
   ],
@@ -145,9 +146,25 @@ export function checkArguments(of: keyof typeof ARGUMENTS, given: unknown, name?
   check(isText(name) && name !== '' ? name : of, given, ARGUMENTS[of]);
 }
 
+/** Returns the form that an option of a function must have, if `value` does not have it. */
+export function requiredForm(option: string, value: unknown): string | undefined {
+  const rules = Object.entries(ENTRIES.get('code') ?? {});
+  const broken = rules.find(
+    ([path, [, holds]]) =>
+      path.split('.')[0] === option && !holds(valueAt({ [option]: value }, path)),
+  );
+  if (broken === undefined) return undefined;
+  const [path, [form]] = broken;
+  return `${path} must be ${form}`;
+}
+
+function valueAt(given: unknown, path: string): unknown {
+  return path.split('.').reduce((owner, key) => Object(owner)[key], given);
+}
+
 function check(subject: string, given: unknown, rules: Rules): void {
   for (const [path, [form, holds]] of Object.entries(rules)) {
-    const value = path.split('.').reduce((owner, key) => Object(owner)[key], given);
+    const value = valueAt(given, path);
     if (holds(value)) continue;
     const why = `${path} of ${subject} must be ${form}, not ${shownValue(value)}`;
     throw new QuorateError('BAD_MIGRATIONS', why);

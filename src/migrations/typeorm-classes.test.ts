@@ -163,3 +163,35 @@ test('without the package, other methods than query fail with the reason', async
     /hasTable is not a function\. The package typeorm is not installed/,
   );
 });
+
+describe.each([undefined, '2'])('with lenientUntil %s, a class', (lenientUntil) => {
+  const ROLES = migration(
+    'Roles1700000000100',
+    'create table role (id integer primary key)',
+    'create table member (role references role on delete set null)',
+    'insert into role values (1)',
+    'insert into member values (1)',
+  );
+  const deployed = async (...statements: string[]): Promise<string> => {
+    const { deploy, list } = newTarget();
+    const files = { '1.mjs': ROLES, '2.mjs': migration('Next1700000000200', ...statements) };
+    const outcome = await deploy(await folder(files, { lenientUntil }));
+    return outcome === 'applied' ? await list('select role from member') : outcome;
+  };
+
+  test('runs with foreign keys off', async () => {
+    expect(await deployed('replace into role values (1)')).toBe('1');
+  });
+
+  test('cannot clear references unnoticed by turning them on', async () => {
+    const refusal = await deployed('pragma foreign_keys = on', 'replace into role values (1)');
+    expect(refusal).toMatch(/^ROWCOUNT_TRIPWIRE/);
+    expect(refusal).not.toContain('lenientUntil');
+  });
+
+  test('leaves a violation only if it is lenient', async () => {
+    expect(await deployed('insert into member values (7)')).toMatch(
+      lenientUntil ? /^1,7$/ : /^FK_VIOLATION.*lenientUntil/,
+    );
+  });
+});

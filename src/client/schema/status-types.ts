@@ -70,6 +70,7 @@ export type FindingKind =
   | 'drift'
   | 'foreign-keys'
   | 'integrity'
+  | 'indexes'
   | 'failed'
   | 'tasks'
   | 'nodes';

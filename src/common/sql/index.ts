@@ -8,6 +8,7 @@ export * from './description.ts';
 export * from './dropped-table.ts';
 export * from './full-text.ts';
 export * from './hidden-rowid.ts';
+export * from './index-definition.ts';
 export * from './insert-probe.ts';
 export { givenColumns, insertTarget } from './insert-target.ts';
 export * from './insert-values.ts';

@@ -31,7 +31,7 @@ export async function readFolder(
   { format: wanted = 'auto', gaps = false, lenientUntil }: FolderOptions = {},
 ): Promise<MigrationFolder> {
   const all = await contentsOf(files, directory);
-  const texts = all.texts.filter((name) => !REPEATABLE.test(name));
+  const texts = all.texts.filter((name) => !isRepeatableFile(name));
   const contents = { ...all, texts };
   const format = wanted === 'auto' ? await detectFormat(contents) : wanted;
   const migrations: FolderMigration[] = [];
@@ -43,11 +43,7 @@ export async function readFolder(
     if (place.isRepeatable === true) repeatable.push(migration);
     else migrations.push(i <= last ? lenient(migration) : migration);
   }
-  for (const file of all.texts) {
-    const [, name] = REPEATABLE.exec(file) ?? [];
-    if (name === undefined) continue;
-    repeatable.push(await readMigration(contents, { name, file }, 'plain'));
-  }
+  repeatable.push(...(await readRepeatable(all)));
   await refuseSkippedFiles(contents, [...migrations, ...repeatable]);
   if (migrations.length + repeatable.length === 0) {
     throw folderError(directory, `the directory contains no migration in the ${format} format`);
@@ -60,6 +56,20 @@ export async function readFolder(
     'this Atlas checkpoint would recreate what the earlier files create; ' +
       'move either the checkpoint or the earlier files out of the migrations directory',
   );
+}
+
+export function isRepeatableFile(name: string): boolean {
+  return REPEATABLE.test(name);
+}
+
+/** Reads the files named like `triggers.repeatable.sql`, which a folder of any format may have. */
+export async function readRepeatable(contents: Contents): Promise<FolderMigration[]> {
+  const read: FolderMigration[] = [];
+  for (const file of contents.texts) {
+    const [, name] = REPEATABLE.exec(file) ?? [];
+    if (name !== undefined) read.push(await readMigration(contents, { name, file }, 'plain'));
+  }
+  return read;
 }
 
 async function detectFormat(contents: Contents): Promise<FolderFormat> {

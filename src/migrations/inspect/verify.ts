@@ -15,6 +15,7 @@ import {
   type SchemaTables,
   TABLES_EXIST,
 } from '../../common/migration-rules/index.ts';
+import { indexDefinition, missingKeyColumn } from '../../common/sql/index.ts';
 import type { Migrations } from '../define.ts';
 import { type HistoryRow, historyOf } from '../recorded.ts';
 import { knownEntries } from './goal.ts';
@@ -33,11 +34,13 @@ export interface VerifyOptions extends CallOptions {
 
 const SHOWN = 10;
 const VERSIONS = 'select ns, version from __quorate_schema_state order by ns';
+const QUOTING_INDEXES = `select sql, (select json_group_array(name) from pragma_table_xinfo(tbl_name)) as columns
+  from sqlite_schema where type = 'index' and sql like '%"%'`;
 
 /**
  * Checks that a database is as its migrations left it: the history is intact and matches the declared migrations, the
- * schema was not changed by hand, and foreign keys and integrity_check (which reads all pages) pass. Also lists
- * finished tasks and each node's progress. Changes nothing. Throws QuorateError if the database is unreachable.
+ * schema was not changed by hand, no index is on a missing column, and foreign keys and integrity_check (which reads all
+ * pages) pass. Also lists finished tasks and each node's progress. Changes nothing. Throws QuorateError if the database is unreachable.
  * @example const bad = (await verifySchema(database, { migrations: [migrations] })).filter(({ ok }) => !ok);
  */
 export async function verifySchema(
@@ -66,7 +69,7 @@ export async function verifySchema(
     if (obstacle !== 'repair') continue;
     findings.push(finding('failed', subject, [`${migration}: ${why}`], '', commands));
   }
-  findings.push(await foreignKeys(ask), await integrity(ask));
+  findings.push(await foreignKeys(ask), await integrity(ask), ...(await ruinedIndexes(ask)));
   if (cluster === undefined) return findings;
   const nodes = members.map((member) => nodeFinding(database, cluster, member, call));
   return [...findings, ...(await Promise.all(nodes))];
@@ -171,6 +174,17 @@ async function integrity(ask: RunQuery): Promise<Finding> {
   const rows = await ask('pragma integrity_check');
   const problems = rows.map(({ integrity_check: text }) => String(text)).filter((t) => t !== 'ok');
   return finding('integrity', '', problems, 'integrity_check found no corruption');
+}
+
+/** Finds the indexes that a lenient migration, or one that version 0.7.0 has applied, has created on a missing column. */
+async function ruinedIndexes(ask: RunQuery): Promise<Finding[]> {
+  const problems = (await ask(QUOTING_INDEXES)).flatMap(({ sql, columns }) => {
+    const index = indexDefinition(String(sql));
+    const missing = index && missingKeyColumn(index, JSON.parse(String(columns)));
+    if (index === undefined || missing === undefined) return [];
+    return `the index ${index.name} has the string "${missing}" as a key, since ${index.table} has no such column: drop it in a new migration, and create it with the intended column or expression`;
+  });
+  return problems.length === 0 ? [] : [finding('indexes', '', problems, '')];
 }
 
 async function nodeFinding(

@@ -55,7 +55,7 @@ function firstTextKey(
     if (only?.has(name) === false) return [];
     const text = `only Quorate has ${key}(), so plain sqlite3 cannot write to a table that uses it, and tools that replay migrations in their own SQLite, as Prisma does in its shadow database, may fail on this one`;
     const fix =
-      'nothing, unless you need such a tool. Then store the key in an ordinary column, and fill it with casefold() or searchKey() from the package';
+      'nothing, unless you need such a tool. Then store the key in an ordinary column, and fill it with casefold(), searchKey() or searchWords() from the package';
     return [finding('V4', 'info', name, text, fix)];
   }
   return [];

@@ -5,6 +5,7 @@ import {
   type SchemaScript,
   unmatchedRecreates,
 } from '../../../common/migration-rules/index.ts';
+import { changeOf, sameName, wordsOf } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import { LENIENT_REMEDY } from './query.ts';
 
@@ -30,9 +31,10 @@ export class RecreatedObjects {
     if (this.#script.recreates.size === 0) return;
     for (const rebuild of this.#script.rebuilds) {
       // A rename would write the table's temporary name into the definitions.
-      if (position === rebuild.vacated) this.#objects.set(rebuild, this.#objectsOf(rebuild.table));
+      if (position === rebuild.vacated)
+        this.#objects.set(rebuild, objectsOf(this.#sql, rebuild.table));
       else if (position === rebuild.dropped) {
-        const remaining = this.#objects.get(rebuild)?.filter((each) => this.#exists(each));
+        const remaining = this.#objects.get(rebuild)?.filter((each) => exists(this.#sql, each));
         this.#objects.set(rebuild, remaining ?? []);
       }
     }
@@ -41,13 +43,12 @@ export class RecreatedObjects {
   /** Call this after the last statement. Throws MIGRATION_FAILED. */
   finish(migration: string): void {
     for (const [{ table }, objects] of this.#objects) {
-      if (!this.#script.recreates.has(table)) continue;
-      for (const each of objects) if (!this.#exists(each)) this.#create(migration, each);
+      if (this.#script.recreates.has(table)) createMissing(this.#sql, migration, objects);
     }
     const unmatched = unmatchedRecreates(this.#script);
     if (unmatched.length === 0) return;
     for (const [{ table }, objects] of this.#objects) {
-      const lost = objects.filter((each) => !isInternalName(each.name) && !this.#exists(each));
+      const lost = objects.filter((each) => !isInternalName(each.name) && !exists(this.#sql, each));
       if (lost.length === 0) continue;
       const why =
         `${migration}: the option recreate names ${namesText(unmatched)}, which the migration does not rebuild, and the rebuild ` +
@@ -55,21 +56,56 @@ export class RecreatedObjects {
       throw new QuorateError('MIGRATION_FAILED', why);
     }
   }
+}
 
-  #objectsOf(table: string): TableObject[] {
-    const rows = this.#sql.texts`select type, name, sql from sqlite_schema
-      where tbl_name = ${table} collate nocase and type in ('index', 'trigger') and sql is not null order by rowid`;
-    return rows.map(([type, name, definition]) => ({ type, name, definition }));
+/** The same for a function, whose rebuilds are not known beforehand. */
+export class RecreatedInFunction {
+  readonly #sql: InternalSql;
+  readonly #tables: readonly string[];
+  /** By name, the objects as they were before one of the tables was renamed, which rewrites their definitions. */
+  readonly #renamed = new Map<string, TableObject>();
+  /** By name, the objects that were dropped with one of the tables. */
+  readonly #dropped = new Map<string, TableObject>();
+
+  constructor(sql: InternalSql, tables: readonly string[]) {
+    this.#sql = sql;
+    this.#tables = tables;
   }
 
-  #exists({ type, name }: TableObject): boolean {
-    return this.#sql
-      .has`select 1 from sqlite_schema where type = ${type} and name = ${name} collate nocase`;
+  /** Call this before each statement. */
+  prepareFor(statement: string): void {
+    const change = changeOf(wordsOf(statement));
+    if (change.kind !== 'rename-table' && change.kind !== 'drop-table') return;
+    const isListed = this.#tables.some((each) => sameName(each, change.table));
+    for (const each of objectsOf(this.#sql, change.table)) {
+      if (isInternalName(each.name)) continue;
+      const original = this.#renamed.get(each.name) ?? (isListed ? each : undefined);
+      if (original === undefined) continue;
+      (change.kind === 'drop-table' ? this.#dropped : this.#renamed).set(each.name, original);
+    }
   }
 
-  #create(migration: string, { type, name, definition }: TableObject): void {
+  /** Call this after the last statement. Throws MIGRATION_FAILED. */
+  finish(migration: string): void {
+    const sql = this.#sql;
+    sql.asUser(() => createMissing(sql, migration, [...this.#dropped.values()]));
+  }
+}
+
+function objectsOf(sql: InternalSql, table: string): TableObject[] {
+  const rows = sql.texts`select type, name, sql from sqlite_schema
+    where tbl_name = ${table} collate nocase and type in ('index', 'trigger') and sql is not null order by rowid`;
+  return rows.map(([type, name, definition]) => ({ type, name, definition }));
+}
+
+function exists(sql: InternalSql, { type, name }: TableObject): boolean {
+  return sql.has`select 1 from sqlite_schema where type = ${type} and name = ${name} collate nocase`;
+}
+
+function createMissing(sql: InternalSql, migration: string, objects: readonly TableObject[]): void {
+  for (const { type, name, definition } of objects.filter((each) => !exists(sql, each))) {
     try {
-      this.#sql.connection.execute(definition, 'names-and-texts');
+      sql.connection.execute(definition, 'names-and-texts');
     } catch (error) {
       if (!(error instanceof QuorateError) || error.code === 'SQLITE_INTERRUPT') throw error;
       const why =

@@ -7,6 +7,7 @@ import {
   keepingSettings,
 } from '../../engine/index.ts';
 import { refuseCopyOfMissingColumn } from './checks/missing-columns.ts';
+import { refuseRuinedIndex } from './checks/ruined-indexes.ts';
 import { keepingRowids } from './kept-rowids.ts';
 import { executeCounted, statementFailure } from './query.ts';
 import { RecreatedObjects } from './recreated-objects.ts';
@@ -35,6 +36,7 @@ export function runScript(
   function executeAt(position: number): void {
     const statement = statements[position];
     try {
+      if (quotes !== 'names-and-texts') refuseRuinedIndex(sql, statement);
       executeCounted(connection, keepingRowids(sql, script, statement), quotes);
       if (quotes === 'names-and-texts') refuseCopyOfMissingColumn(sql, statement);
     } catch (error) {

@@ -27,6 +27,7 @@ import {
 } from './checks/late-contract.ts';
 import { LostColumns } from './checks/lost-columns.ts';
 import { MovedRowids } from './checks/moved-rowids.ts';
+import { refuseRuinedIndex } from './checks/ruined-indexes.ts';
 import { runChecks, watchSafety } from './checks/safety.ts';
 import { fillChange } from './column-change/fill.ts';
 import {
@@ -47,6 +48,7 @@ import {
 } from './judgement/schema-steps.ts';
 import { LenientFunction } from './lenient-function.ts';
 import { putRow } from './put-row.ts';
+import { RecreatedInFunction } from './recreated-objects.ts';
 import { runScript, type ScriptCursor } from './run-script.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { TableTracker } from './table-tracker.ts';
@@ -172,6 +174,7 @@ export class SchemaTransaction {
   readonly quotes: DoubleQuotes | undefined;
   readonly #script: SchemaScript | undefined;
   readonly #lenientFunction: LenientFunction | undefined;
+  readonly #recreated: RecreatedInFunction | undefined;
   /** The statements with which a function has changed the schema so far. */
   readonly #ddl: string[] = [];
   /** The migrations that this one must not undo. */
@@ -199,6 +202,7 @@ export class SchemaTransaction {
     this.#script = script;
     if (request.lenient && !script)
       this.#lenientFunction = new LenientFunction(store.sql, hasQuotedStrings);
+    if (request.recreate) this.#recreated = new RecreatedInFunction(store.sql, request.recreate);
     // The last step of a column change works on the schema that it finds.
     const mayUndo = changeOfStep(context, 'drop') === undefined;
     this.#overtaking = mayUndo ? appliedFirst(context, request.overtakenBy) : [];
@@ -258,7 +262,9 @@ export class SchemaTransaction {
 
   /** Call this before each statement of the migration's function. */
   prepareFor(statement: string): void {
-    this.#lenientFunction?.prepareFor(statement);
+    if (this.#lenientFunction) this.#lenientFunction.prepareFor(statement);
+    else refuseRuinedIndex(this.context.store.sql, statement);
+    this.#recreated?.prepareFor(statement);
     this.#tracker.prepareFor(statement);
     this.#movedRowids?.prepareFor(statement);
     this.#emptiedIndexes?.prepareFor(statement);
@@ -292,6 +298,7 @@ export class SchemaTransaction {
     const compatibility = this.#compatibility;
     this.#lenientFunction?.checkLastStatement();
     if (this.#script === undefined) this.#tracker.prepareFor();
+    this.#recreated?.finish(this.context.entry.name);
     const { tableNames } = this.#tracker;
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     if (this.#script === undefined) this.#keys.guesses.checkFunction(after);

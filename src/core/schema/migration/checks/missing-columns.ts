@@ -9,7 +9,7 @@ import {
   sameName,
   wordsOf,
 } from '../../../../common/sql/index.ts';
-import type { InternalSql } from '../../../engine/index.ts';
+import type { DoubleQuotes, InternalSql } from '../../../engine/index.ts';
 import { rejectionOf } from '../column-change/column-uses.ts';
 
 /**
@@ -40,7 +40,11 @@ export function refuseCopyOfMissingColumn(sql: InternalSql, statement: string): 
   }
 }
 
-function compiles({ connection }: InternalSql, statement: string): boolean {
-  const compile = (): void => connection.prepare(statement, 'names-and-texts')?.release();
+export function compiles(
+  { connection }: InternalSql,
+  statement: string,
+  quotes: DoubleQuotes = 'names-and-texts',
+): boolean {
+  const compile = (): void => connection.prepare(statement, quotes)?.release();
   return rejectionOf(compile) === undefined;
 }

@@ -47,6 +47,7 @@ export class ForeignKeyRule {
   readonly #before: Catalog;
   readonly #script: SchemaScript | undefined;
   readonly #options: KeyOptions;
+  readonly #allowsViolations: boolean;
   /** False for a file that `runsWithoutForeignKeys`. */
   readonly #beginsOn: boolean;
   readonly #compiler: WritesCompiler;
@@ -64,8 +65,10 @@ export class ForeignKeyRule {
     sql: InternalSql,
     before: Catalog,
     script: SchemaScript | undefined,
-    options: KeyOptions,
+    given: KeyOptions,
   ) {
+    const options = given.typeorm ? { ...given, lenient: false } : given;
+    this.#allowsViolations = script === undefined && given.lenient === true;
     this.#sql = sql;
     this.#before = before;
     this.#script = script;
@@ -126,11 +129,12 @@ export class ForeignKeyRule {
   check(after: Catalog, tableNames: NewNames): void {
     this.#violations.forgetResolved();
     const isFunction = this.#script === undefined;
-    if (isFunction && this.#options.lenient) return;
-    const orLenient = this.mayCascade && !this.#options.lenient ? `. ${LENIENT_REMEDY}` : '';
-    this.#references.check((loss) => bothReadings(loss) + orLenient);
+    const { lenient, typeorm } = this.#options;
+    if (isFunction && lenient) return;
+    const orLenient = this.mayCascade && !lenient ? `. ${LENIENT_REMEDY}` : '';
+    this.#references.check((loss) => bothReadings(loss) + (typeorm ? '' : orLenient));
     if (!isFunction) this.guesses.checkFile();
-    this.#violations.check(after, tableNames, NO_CASCADES + orLenient);
+    if (!this.#allowsViolations) this.#violations.check(after, tableNames, NO_CASCADES + orLenient);
   }
 
   /** Returns whether SQLite enforces foreign keys for a statement, and prepares the checks that it needs. */
