@@ -60,5 +60,5 @@ export type {
 export type { TlsOptions, TlsTrust } from './common/platform/public.ts';
 export { sql } from './common/sql/template.ts';
 export { timestamp } from './common/sql/timestamp.ts';
-export { casefold, searchKey } from './common/unicode/public.ts';
+export { casefold, searchKey, searchQuery, searchWords } from './common/unicode/public.ts';
 export * from './migrations/public.ts';

@@ -195,6 +195,12 @@ const SURROUNDINGS = {
       await job.close();`,
   },
   queries: { after: "if (recent.length !== 1) throw new Error('the new item is missing');" },
+  'names-and-search-add-a-search-box': {
+    before: `${START}await db.executeMultiple(${JSON.stringify(blocks('docs/build/names-and-search.md#add-a-search-box', 'sql').join(''))});
+      await db.execute("INSERT INTO shop (name, address) VALUES ('Łódź', 'Große Straße')");`,
+    after:
+      "if ((await db.query(SEARCH, [searchQuery('lodz')])).length !== 1) throw new Error('no shop');",
+  },
   transactions: TRANSFER,
   'concurrent-transactions': TRANSFER,
   'http-concurrent-transactions': {

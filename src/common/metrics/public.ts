@@ -134,7 +134,9 @@ export interface CommonNodeStatus extends ProgramReport {
   /** Why the node's recent `lease` reads got no lease, and so cost as much as `linearizable` ones. */
   readonly noLeaseReason?: string | undefined;
   /** While a member lacks the text keys: up to ten tables and views that use them. Missing in releases that lack them. */
-  readonly textKeyTables?: readonly TableName[] | undefined;
+  readonly textKeyTables?: readonly TextKeyTable[] | undefined;
+  /** Whether the node has `quorate_search_words`. Missing in releases that lack it. */
+  readonly hasSearchWords?: boolean | undefined;
   /** Set on a node with the option `replica`. */
   readonly replica?: ReplicaReport | undefined;
   /** On the leader: the nodes with the option `replica` to which it sends the log; undefined = none. */
@@ -443,4 +445,10 @@ export interface ReplicaLag {
   readonly state: 'following' | 'copying' | 'slow' | 'silent';
   /** Number of log entries that it lacks. */
   readonly lag: number;
+}
+
+/** A table or view that uses a text key. */
+export interface TextKeyTable extends TableName {
+  /** Whether it uses `quorate_search_words`, which more releases lack than the other keys. */
+  readonly usesSearchWords?: boolean | undefined;
 }

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { seedsOr } from '../../../test/support/seeds.ts';
 import { randomBelow, SeededRandom } from '../base/index.ts';
-import { casefold, searchKey } from './public.ts';
+import { casefold, searchKey, searchWords } from './public.ts';
 import { CASEFOLD, SEARCH_KEY } from './text-keys.ts';
 
 /* Indexes store these results (U1). If a test here fails, the change is wrong: never update an expectation. */
@@ -92,6 +92,9 @@ test('the keys of all characters, and of many combinations, never change', () =>
   const keys = texts.flatMap((text) => [casefold(text), searchKey(text)]);
   expect(createHash('sha256').update(keys.join()).digest('hex')).toBe(
     '985e009b124b81d7b1c0ca70d26530309b7cb7d0ad33bf4bad4ddec915a2fd2b',
+  );
+  expect(createHash('sha256').update(texts.map(searchWords).join()).digest('hex')).toBe(
+    'c191cda3a220b1bd89863640396e8760d9aaaf68d1be3fb8ee90bb9ac0fdce3d',
   );
 });
 

@@ -1,6 +1,7 @@
 import { characterData } from './character-data.ts';
 import { attachesToPrevious, composed, decomposed } from './normalization.ts';
 import { plainSpelling } from './plain-spelling.ts';
+import { wordSpelling } from './word-spelling.ts';
 
 const BEYOND_ASCII = /[\u0080-\uffff]/;
 /** Marks beyond this many characters begin a new segment. This is part of the keys' definition (U1). */
@@ -57,6 +58,7 @@ export class TextKey {
 
 export const CASEFOLD = new TextKey((code) => String.fromCodePoint(code));
 export const SEARCH_KEY = new TextKey(plainSpelling);
+export const SEARCH_WORDS = new TextKey(wordSpelling);
 
 /** Returns 0 at the end of the text. */
 function codeAt(text: string, at: number): number {

@@ -51,6 +51,7 @@ export function nodeStatus(
     replicas: parts.subscribers.report(),
     memberAbilities: parts.otherMembers.abilities,
     textKeyTables: parts.otherMembers.textKeyTables,
+    hasSearchWords: true,
     blockers: parts.router.context.activity.blockers(),
     longQueues: parts.router.context.activity.longQueues(),
     counters: { ...parts.counters, syncs: log.syncs, entriesWritten: log.entriesWritten },

@@ -18,18 +18,24 @@ export function missingTextKeysProblem(
   leader: StatusReport | undefined,
   states: readonly StatusReport[],
 ): string | undefined {
-  const isOlder = answer.kind === 'state' && answer.state.textKeyTables === undefined;
+  const isOlder = answer.kind === 'state' && answer.state.hasSearchWords !== true;
   if (!isOlder && answer.kind !== 'c') return undefined;
+  const lacksAll = answer.kind !== 'state' || answer.state.textKeyTables === undefined;
   // A spare gets no log, so it may still have an index that was dropped.
   const current = states.filter(({ memberRole }) => memberRole !== 'spare');
-  const tables = leader?.textKeyTables ?? current.flatMap((each) => each.textKeyTables ?? []);
+  const knowsOfThem = lacksAll || leader?.hasSearchWords === true;
+  const found =
+    (knowsOfThem ? leader?.textKeyTables : undefined) ??
+    current.flatMap((each) => each.textKeyTables ?? []);
+  const tables = found.filter(({ usesSearchWords }) => lacksAll || usesSearchWords);
   const names = new Set(
     tables.map(({ database, table }) => `${printable(table)} in ${printable(database)}`),
   );
   if (names.size === 0) return undefined;
+  const others = lacksAll ? 'quorate_casefold(), quorate_search_key() and ' : '';
   return (
-    `runs ${isOlder ? 'an older version of Quorate' : 'C dqlite'}, which lacks quorate_casefold() and quorate_search_key(). ` +
-    `While it is the leader, statements fail on the tables and views that use them: ${firstFew([...names], NAMED_MAX)}. ` +
+    `runs ${isOlder ? 'an older version of Quorate' : 'C dqlite'}, which lacks ${others}quorate_search_words(). ` +
+    `While it is the leader, statements fail on the tables and views that use ${lacksAll ? 'them' : 'it'}: ${firstFew([...names], NAMED_MAX)}. ` +
     'Upgrade or replace this member'
   );
 }

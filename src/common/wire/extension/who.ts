@@ -48,6 +48,9 @@ export const OFFERED_CONNECTIONS = 16384n;
 /** Capability bit: the node has quorate_casefold() and quorate_search_key(), which a schema may use. */
 export const TEXT_KEYS = 32768n;
 
+/** Capability bit: the node has quorate_search_words(), which a schema may use. */
+export const SEARCH_WORDS = 65536n;
+
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning.
@@ -62,7 +65,8 @@ export const ABILITIES =
   READ_LEASES |
   READS_FORMAT_2 |
   SORTED_FILL |
-  TEXT_KEYS;
+  TEXT_KEYS |
+  SEARCH_WORDS;
 
 /** Identifies one start of a node. Peers remember it, to detect a restart from an outdated copy of its directory. */
 export interface StartRecord {

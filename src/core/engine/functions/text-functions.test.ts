@@ -1,16 +1,19 @@
 import { describe, expect, test } from 'vitest';
 import { codeOf, EnginePair, one, rows } from '../../../../test/support/engine-pair.ts';
+import { picker } from '../../../../test/support/picker.ts';
 import {
   matchesInJavaScript,
   randomPattern,
   randomText,
 } from '../../../../test/support/regexp-patterns.ts';
 import { seedsOr } from '../../../../test/support/seeds.ts';
-import { SeededRandom, SQLITE } from '../../../common/base/index.ts';
-import { casefold, searchKey } from '../../../common/unicode/public.ts';
+import { randomBelow, SeededRandom, SQLITE } from '../../../common/base/index.ts';
+import { casefold, searchKey, searchWords } from '../../../common/unicode/public.ts';
 import type { Connection } from '../connections/connection.ts';
 import { effectsOf } from '../statements/bytecode.ts';
+import { orSqlError } from '../statements/plain-connection.ts';
 import { FUNCTION } from '../wasm/sqlite-exports.ts';
+import { Matcher } from './regexp-matcher.ts';
 
 const { writer: shared } = new EnginePair();
 const MATCH = 'select ? regexp ?';
@@ -18,9 +21,13 @@ const MATCH = 'select ? regexp ?';
 describe('the text keys', () => {
   test('are those of JavaScript, for texts of any length (U1)', () => {
     const long = [511, 512, 513, 30_000].flatMap((n) => ['A'.repeat(n), 'ẞÉ'.repeat(n)]);
-    for (const text of ['', 'Łódź', 'A\0É', 'É\ufffd', '\u0301', ...long]) {
-      const keys = rows(shared, 'select quorate_casefold(?1), quorate_search_key(?1)', text);
-      expect(keys).toEqual([[casefold(text), searchKey(text)]]);
+    for (const text of ['', 'Łódź', 'A\0É', 'É\ufffd', '\u0301', '发票Ａ', ...long]) {
+      const keys = rows(
+        shared,
+        'select quorate_casefold(?1), quorate_search_key(?1), quorate_search_words(?1)',
+        text,
+      );
+      expect(keys).toEqual([[casefold(text), searchKey(text), searchWords(text)]]);
     }
   });
 
@@ -60,6 +67,66 @@ describe('REGEXP', () => {
         expect(Number(one(shared, MATCH, text, pattern)), `${pattern} on ${text}`).toBe(expected);
       }
     }
+  });
+
+  test.each(seedsOr(3))('counts repetitions as JavaScript does, seed %i', (seed) => {
+    const random = new SeededRandom(seed);
+    const pick = picker(random);
+    const term = (): string => {
+      const min = randomBelow(random, 6);
+      const counts = pick([
+        `{${min}}`,
+        `{${min},}`,
+        `{${min},${min + randomBelow(random, 4)}}`,
+        '',
+      ]);
+      return pick(['a', 'b', '.', '[ab]', '[^a]']) + counts;
+    };
+    for (let i = 0; i < 200; i++) {
+      const middle = pick([term() + term(), `(?:${term()}c){1,2}`, `(?:${term()}|${term()})`]);
+      const pattern = pick(['', '^', 'c']) + term() + middle + pick(['', '$', 'c']);
+      for (let j = 0; j < 8; j++) {
+        const text = Array.from({ length: 3 * j }, () => pick([...'aaaabbc'])).join('');
+        const expected = Number(matchesInJavaScript(pattern, text));
+        expect(Number(one(shared, MATCH, text, pattern)), `${pattern} on ${text}`).toBe(expected);
+      }
+    }
+  });
+
+  test.each(['a{N}b', '[a-z]{0,N}b', 'a.{N,}b'])('works for %s in proportion to N', (form) => {
+    const workFor = (n: number): number => {
+      let work = 0;
+      const report = (more: number): void => {
+        work += more;
+      };
+      const matcher = new Matcher(form.replace('N', `${n}`), report);
+      for (let row = 0; row < 5; row++) expect(matcher.test('a'.repeat(2 * n), report)).toBe(false);
+      return work;
+    };
+    expect(workFor(3000)).toBeLessThan(11 * workFor(300));
+  });
+
+  test.each([
+    ['alnum', /[\p{L}\p{N}]/u],
+    ['alpha', /\p{L}/u],
+    ['ascii', /./s],
+    ['blank', /[ \t]/],
+    ['cntrl', /\p{Cc}/u],
+    ['digit', /\d/],
+    ['graph', /[^\p{Cc} ]/u],
+    ['lower', /\p{Ll}/u],
+    ['print', /\P{Cc}/u],
+    ['punct', /[\p{P}\p{S}]/u],
+    ['space', /\s/],
+    ['upper', /\p{Lu}/u],
+    ['word', /\w/],
+    ['xdigit', /\p{Hex_Digit}/u],
+  ])('says how to write [[:%s:]]', (name, meaning) => {
+    const refusal = orSqlError(() => one(shared, MATCH, 'a', `^[[:${name}:]]+`));
+    const [, spelling] = / as (\S+\])/.exec(String(refusal)) ?? [];
+    const ascii = Array.from({ length: 128 }, (_, code) => String.fromCharCode(code));
+    const found = ascii.filter((each) => Number(one(shared, MATCH, each, spelling)) === 1);
+    expect(found).toEqual(ascii.filter((each) => meaning.test(each)));
   });
 
   test('reads numbers and blobs as text, and gives NULL for NULL', () => {

@@ -1,6 +1,10 @@
 import { COLUMN_TYPE, SQLITE } from '../../../common/base/index.ts';
-import { CASEFOLD_FUNCTION, SEARCH_KEY_FUNCTION } from '../../../common/sql/index.ts';
-import { CASEFOLD, SEARCH_KEY, type TextKey } from '../../../common/unicode/index.ts';
+import {
+  CASEFOLD_FUNCTION,
+  SEARCH_KEY_FUNCTION,
+  SEARCH_WORDS_FUNCTION,
+} from '../../../common/sql/index.ts';
+import { CASEFOLD, SEARCH_KEY, SEARCH_WORDS, type TextKey } from '../../../common/unicode/index.ts';
 import { SqlError } from '../nested-query.ts';
 import { FUNCTION, type Pointer, TRANSIENT } from '../wasm/sqlite-exports.ts';
 import { SCRATCH_BYTES, type SqlFunction, type SqliteLibrary } from '../wasm/sqlite-library.ts';
@@ -36,6 +40,7 @@ export class TextFunctions {
     this.keys = [
       keyFunction(CASEFOLD_FUNCTION, CASEFOLD),
       keyFunction(SEARCH_KEY_FUNCTION, SEARCH_KEY),
+      keyFunction(SEARCH_WORDS_FUNCTION, SEARCH_WORDS),
     ];
     this.regexp = this.#define('regexp', 2, FUNCTION.directOnly, this.#match.bind(this));
   }

@@ -7,9 +7,11 @@ import {
 } from '../../../common/base/index.ts';
 import type { KnownMember } from '../../../common/migration-rules/index.ts';
 import {
+  callsSearchWords,
   isVectorDefinition,
   newerSyntax,
   ROW_LOG,
+  SEARCH_WORDS_FUNCTION,
   textKeyFunction,
   vectorFunction,
 } from '../../../common/sql/index.ts';
@@ -19,6 +21,7 @@ import {
   LARGE_TRANSACTIONS,
   NEW_TRIGGERS,
   OLD_NAMES,
+  SEARCH_WORDS,
   SORTED_FILL,
   TEXT_KEYS,
   VECTOR_DEFINITIONS,
@@ -101,11 +104,12 @@ export class Members {
     return this.all?.some((member) => mayLack(member, SORTED_FILL)) === false;
   }
 
-  /** Whether a member has been asked what it runs, and has not reported the text keys. */
-  get someLackTextKeys(): boolean {
-    return (
-      this.all?.some((member) => member.make !== 'unknown' && !has(member, TEXT_KEYS)) === true
-    );
+  /** Which text keys a member has not reported, although it has been asked what it runs. */
+  get lackedTextKeys(): 'all' | 'search words' | undefined {
+    const isLacked = (ability: bigint): boolean =>
+      this.all?.some((member) => member.make !== 'unknown' && !has(member, ability)) === true;
+    if (isLacked(TEXT_KEYS)) return 'all';
+    return isLacked(SEARCH_WORDS) ? 'search words' : undefined;
   }
 
   /**
@@ -149,6 +153,9 @@ export class Members {
     return (
       this.#abilityRefused(NEW_TRIGGERS, () => newTriggerFeature(sql)) ??
       this.#abilityRefused(TEXT_KEYS, () => textKeyFunction(sql)?.concat('()')) ??
+      this.#abilityRefused(SEARCH_WORDS, () =>
+        callsSearchWords(sql) ? `${SEARCH_WORDS_FUNCTION}()` : undefined,
+      ) ??
       this.#vectorIndexRefused(sql) ??
       this.#syntaxRefused(sql)
     );

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { EnginePair, testEngine } from '../../../../../test/support/engine-pair.ts';
 import { PageStore, SlotArena } from '../../../pages/index.ts';
+import type { Members } from '../../writer/members.ts';
 import { TextKeySearch } from './text-key-search.ts';
 
 test('the search reads many databases in slices, and follows their schemas and the members', () => {
@@ -10,7 +11,7 @@ test('the search reads many databases in slices, and follows their schemas and t
   const databases = new Map<string, { store: PageStore }>();
   for (let i = 0; i < 6; i++) databases.set(`empty${i}`, { store: new PageStore(new SlotArena()) });
   databases.set('shop', shop);
-  const members = { someLackTextKeys: false };
+  const members: { lackedTextKeys: Members['lackedTextKeys'] } = { lackedTextKeys: undefined };
   const timers: (() => void)[] = [];
   const reports: string[] = [];
   let now = 0;
@@ -37,12 +38,15 @@ test('the search reads many databases in slices, and follows their schemas and t
   };
 
   expect(slicesAfterChange()).toBe(0);
-  members.someLackTextKeys = true;
+  members.lackedTextKeys = 'all';
   expect(slicesAfterChange()).toBeGreaterThan(2);
   expect(slicesAfterChange()).toBe(1);
   shop.write('drop index i; create view v as select quorate_search_key(a) from user');
   slicesAfterChange();
-  members.someLackTextKeys = false;
+  members.lackedTextKeys = 'search words';
+  shop.write('create view w as select quorate_search_words(a) from user');
   slicesAfterChange();
-  expect(reports).toEqual(['user', 'v', '']);
+  members.lackedTextKeys = undefined;
+  slicesAfterChange();
+  expect(reports).toEqual(['user', 'v', 'w', '']);
 });

@@ -1,16 +1,12 @@
-import {
-  type Clock,
-  QuorateError,
-  type TableName,
-  type Timer,
-} from '../../../../common/base/index.ts';
-import { textKeyFunction } from '../../../../common/sql/index.ts';
+import { type Clock, QuorateError, type Timer } from '../../../../common/base/index.ts';
+import type { TextKeyTable } from '../../../../common/metrics/public.ts';
+import { callsSearchWords, textKeyFunction } from '../../../../common/sql/index.ts';
 import { InternalSql } from '../../../engine/index.ts';
 import type { PageStore } from '../../../pages/index.ts';
 import type { MachineState } from '../../writer/machine-state.ts';
 
 /*
- * Serves mixed clusters and C dqlite: a member without the ability TEXT_KEYS may join, or be downgraded, after a schema has
+ * Serves mixed clusters and C dqlite: a member without the ability TEXT_KEYS or SEARCH_WORDS may join, or be downgraded, after a schema has
  * begun to use the keys. It cannot tell that itself, so the other members look for such tables and report them.
  */
 
@@ -24,14 +20,14 @@ const CANDIDATES =
 
 interface SearchedMachine extends Pick<MachineState, 'engine' | 'port' | 'after'> {
   readonly clock: Pick<Clock, 'now'>;
-  readonly members: { readonly someLackTextKeys: boolean };
+  readonly members: Pick<MachineState['members'], 'lackedTextKeys'>;
   readonly databases: ReadonlyMap<string, { readonly store: PageStore }>;
 }
 
 interface Finding {
   /** The schema cookie of the version that was searched. */
   readonly schema: number;
-  readonly tables: readonly string[];
+  readonly tables: readonly Omit<TextKeyTable, 'database'>[];
 }
 
 /** Finds the tables and views that use text keys. It works only while a member lacks them, and reads each schema once. */
@@ -47,21 +43,23 @@ export class TextKeySearch {
 
   /** Call this when the members or any database have changed. */
   schedule(delayMs = DELAY_MS): void {
-    if (!this.#state.members.someLackTextKeys) this.#report([]);
+    if (this.#state.members.lackedTextKeys === undefined) this.#report([]);
     else this.#timer ??= this.#state.after(delayMs, () => this.#search());
   }
 
   #search(): void {
     const { databases, clock, members } = this.#state;
     this.#timer = undefined;
-    if (!members.someLackTextKeys) return;
+    const lacked = members.lackedTextKeys;
+    if (lacked === undefined) return;
     const pauseAt = clock.now() + SLICE_MS;
-    const found: TableName[] = [];
+    const found: TextKeyTable[] = [];
     for (const [database, { store }] of databases) {
       const known = this.#findings.get(store);
       const isCurrent = known?.schema === store.published.schema;
       const { tables } = isCurrent ? known : this.#read(store);
-      for (const table of tables) found.push({ database, table });
+      for (const each of tables)
+        if (lacked === 'all' || each.usesSearchWords) found.push({ database, ...each });
       if (found.length >= REPORTED_MAX) break;
       if (isCurrent || clock.now() < pauseAt) continue;
       this.schedule(SLICE_MS);
@@ -74,7 +72,10 @@ export class TextKeySearch {
 
   #read(store: PageStore): Finding {
     const uses = this.#candidates(store).filter(([, sql]) => textKeyFunction(sql) !== undefined);
-    const tables = [...new Set(uses.map(([table]) => table))];
+    const tables = [...new Set(uses.map(([table]) => table))].map((table) => ({
+      table,
+      usesSearchWords: uses.some(([each, sql]) => each === table && callsSearchWords(sql)),
+    }));
     const finding = { schema: store.published.schema, tables };
     this.#findings.set(store, finding);
     return finding;
@@ -94,7 +95,7 @@ export class TextKeySearch {
     }
   }
 
-  #report(tables: readonly TableName[]): void {
+  #report(tables: readonly TextKeyTable[]): void {
     const text = tables.length === 0 ? '[]' : JSON.stringify(tables);
     if (text === this.#reported) return;
     this.#reported = text;
