@@ -38,6 +38,7 @@ const PACKAGE = {
     kysely: '0.28.18',
     sequelize: '6.37.8',
     typeorm: '1.1.1',
+    typescript: '5.9.3',
     ws: '8.23.4',
   },
 };
@@ -50,7 +51,7 @@ copyPackage(join(root, 'node_modules/quorate'), { checkout: QUORATE_CHECKOUT });
 
 test
   .skipIf(installed.code !== 0 && !interoperabilityRequired)
-  .each(['typeorm', 'drizzle', 'prisma', 'knex', 'kysely', 'sequelize'])(
+  .each(['typeorm', 'typeorm-classes', 'drizzle', 'prisma', 'knex', 'kysely', 'sequelize'])(
   'the histories of %s end as on plain SQLite',
   async (tool) => {
     expect(installed).toMatchObject({ code: 0 });
@@ -88,9 +89,24 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
   async () => {
     const node = [join(checkout, '.ci/node'), '24', 'node', '--no-warnings'];
     const program = join(root, 'typeorm-folders.mjs');
-    const { code, output } = await runCommand([...node, program], INSTALLING);
+    const { code, output } = await runCommand(
+      [...node, program, `127.0.0.1:${await freePort()}`, join(checkout, 'bin/quorate.js')],
+      INSTALLING,
+    );
     expect(code, output).toBe(0);
     expect(output).toContain('kept');
+  },
+  LIMIT_MS,
+);
+
+test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
+  "the manual's schemas survive a rebuild by TypeORM and by drizzle-kit",
+  async () => {
+    const node = [join(checkout, '.ci/node'), '24', 'node', '--no-warnings'];
+    const program = [join(root, 'recipes.mjs'), join(checkout, 'docs')];
+    const { code, output } = await runCommand([...node, ...program], INSTALLING);
+    expect(code, output).toBe(0);
+    expect(output).toContain('all are rebuilt');
   },
   LIMIT_MS,
 );

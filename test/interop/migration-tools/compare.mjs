@@ -6,7 +6,8 @@
  * A history ends at its first `fault`. BUILD is a folder `dist`, for the random numbers.
  *
  * A tool's module exports `kinds`, `migrate`, and `generate` unless it is a schema builder. For SQL files it also
- * exports `filesOf`, and for modules `up` and `handle`.
+ * exports `filesOf`, and for modules `up`, and `handle` or `hasClasses`. With `isSameIfLenient`, a second database gets
+ * the history under `lenientUntil`.
  */
 import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -36,7 +37,8 @@ function writeFolder(tool, migrations) {
     `${number}_step.mjs`,
     `import * as tool from '${tool.url}';
     export const mayLoseRows = ${JSON.stringify(mayLoseRows)};
-    export const up = (handle) => tool.up(handle, ...${JSON.stringify([generated, appended])});`,
+    const run = (handle) => tool.up(handle, ...${JSON.stringify([generated, appended])});
+    export ${tool.hasClasses ? `class Step${1_700_000_000_000 + number} { up(runner) { return run(runner); } }` : 'const up = run;'}`,
   ];
   const folder = newPath();
   for (const [name, text] of tool.filesOf?.(migrations, headerOf) ?? migrations.map(moduleOf)) {
@@ -47,8 +49,11 @@ function writeFolder(tool, migrations) {
 }
 
 /** Returns the error, if any. */
-async function deploy(tool, name, list) {
-  const migrations = await migrationsFromFolder(writeFolder(tool, list), { handle: tool.handle });
+async function deploy(tool, name, list, isLenient = false) {
+  const { number } = list.at(-1);
+  const lenientUntil = isLenient ? `${tool.filesOf ? '000' : ''}${number}_step` : undefined;
+  const options = { handle: tool.handle, lenientUntil };
+  const migrations = await migrationsFromFolder(writeFolder(tool, list), options);
   const db = connect({ servers: [address], database: name, schema: { migrations }, log });
   try {
     await db.schema.ready();
@@ -97,7 +102,7 @@ async function expectedOf(tool, file, migration) {
     return bySqlite('the DROP harms the tool');
   // A tool that runs in a transaction ignores the pragma.
   if (appended.includes(OFF)) return bySqlite('remedy');
-  if (tool.turnsKeysOff && mayLoseRows.length > 0) return bySqlite('remedy');
+  if (tool.handle && tool.turnsKeysOff && mayLoseRows.length > 0) return bySqlite('remedy');
   const own = appended.length === 0 ? unedited : await byTool(appended, true);
   return own.hasOrphans ? bySqlite('the tool leaves orphans') : { basis: 'tool', ...own };
 }
@@ -154,7 +159,15 @@ function differenceOf(expected, actual) {
   return { missing: only(expected, actual), extra: only(actual, expected) };
 }
 
-async function* runHistory(tool, name, db, steps) {
+/** Applies the last of `applied` to a second database under `lenientUntil`. Returns the fault, if any. */
+async function lenientFault(tool, twin, applied, expected) {
+  const error = await deploy(tool, twin.name, applied, tool.isSameIfLenient(applied.at(-1)));
+  const fault =
+    error?.message ?? differenceOf(expected, await contentsOf((sql) => twin.query(sql)));
+  return fault && { lenient: fault };
+}
+
+async function* runHistory(tool, name, db, twin, steps) {
   const contents = () => contentsOf((sql) => db.query(sql));
   const search = async () => (await db.query(SEARCH)).map((row) => JSON.stringify(row));
   const applied = [];
@@ -176,8 +189,11 @@ async function* runHistory(tool, name, db, steps) {
       const error = await deploy(tool, name, [...applied, migration]);
       if (error === undefined) break;
       report.refusals.push(error.code);
+      const statements = tool.corrected?.(migration.generated, error);
       const corrected =
-        withReindex(migration, step, error) ?? (edit && withRemedy(tool, migration, edit, error));
+        (statements && { ...migration, generated: statements }) ??
+        withReindex(migration, step, error) ??
+        (edit && withRemedy(tool, migration, edit, error));
       const fault = corrected ? differenceOf(before, await contents()) : error.message;
       if (fault) return yield { ...report, fault, migration };
       migration = corrected;
@@ -192,16 +208,19 @@ async function* runHistory(tool, name, db, steps) {
     const fault = expected.error
       ? `it is applied, but fails on SQLite: ${expected.error.message}`
       : (differenceOf(expected.contents, await contents()) ??
-        differenceOf(await remainingIn(expected.file, found), await search()));
+        differenceOf(await remainingIn(expected.file, found), await search()) ??
+        (twin && (await lenientFault(tool, twin, [...applied, migration], expected.contents))));
     if (fault) return yield { ...report, fault, migration };
     yield { ...report, basis: expected.basis, reindexes: migration.reindexes };
     applied.push(migration);
     file = expected.file;
     await withPlain(file, true, (plain) => plain.exec(rows));
     await db.executeMultiple(`begin; ${rows}; commit`);
+    await twin?.executeMultiple(`begin; ${rows}; commit`);
     if (!step.vacuums) continue;
     await withPlain(file, true, (plain) => plain.exec('vacuum'));
     await db.execute('vacuum');
+    await twin?.execute('vacuum');
   }
 }
 
@@ -214,10 +233,12 @@ for (const toolName of toolNames) {
     const steps = generateHistory({ below, pick: (list) => list[below(list.length)] }, tool.kinds);
     const name = `${toolName}-${seed}`;
     const db = node.database(name, { rows: 'plain' });
-    for await (const report of runHistory(tool, name, db, steps)) {
+    const twin = tool.isSameIfLenient && node.database(`lenient-${name}`, { rows: 'plain' });
+    for await (const report of runHistory(tool, name, db, twin, steps)) {
       console.log(JSON.stringify({ tool: toolName, seed, ...report }));
     }
     await db.close();
+    await twin?.close();
   }
 }
 await node.close();

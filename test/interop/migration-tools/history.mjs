@@ -1,7 +1,8 @@
 /*
- * Generates the history of a model. A model is a list of tables { name, columns, isIndexed }. Besides these columns
+ * Generates the history of a model. A model is a list of tables { name, columns, isIndexed, hasExpression }. Besides these columns
  * each table has `id` and a case-insensitive `label`. A column is text { name, isRequired }, or a reference
  * { name, parent, onDelete, onUpdate }. The table `doc` has `hasTextKey`, and a full-text index that refers to its rowids.
+ * Tools that keep indexes in their rebuilds give a table with `hasExpression` one on `lower(label)`.
  */
 
 const ACTIONS = [
@@ -74,6 +75,7 @@ export function generateHistory({ below, pick }, kinds) {
 
   function createTable() {
     const table = { name: `t${model.length}`, columns: [text(), text()], isIndexed: false };
+    table.hasExpression = model.length % 2 === 1;
     if (model.length > 0) table.columns.push(reference(pick(parents()).name));
     model.push(table);
     if (below(3) === 0) table.columns.push(reference(pick(parents()).name));

@@ -5,7 +5,9 @@ export const kinds = [...COMMON_KINDS, 'change action'];
 /** Its migrator turns foreign keys off for the whole migration. */
 export const turnsKeysOff = true;
 
-function entityOf({ name, columns, isIndexed, hasTextKey }) {
+const EXPRESSION = 'lower("label")';
+
+function entityOf({ name, columns, isIndexed, hasExpression, hasTextKey }) {
   const entity = {
     name,
     columns: {
@@ -17,6 +19,7 @@ function entityOf({ name, columns, isIndexed, hasTextKey }) {
     relations: {},
     indices: isIndexed ? [{ columns: ['label'] }] : [],
   };
+  if (hasExpression) entity.indices.push({ name: `${name}_lower`, synchronize: false });
   for (const { name, isRequired, parent, onDelete, onUpdate } of columns) {
     if (parent === undefined)
       entity.columns[name] = { type: 'text', nullable: !isRequired, default: 'none' };
@@ -49,12 +52,22 @@ async function withSource(database, options, use) {
   }
 }
 
-/** Does what `typeorm migration:generate` does. */
-export function generate({ after }, file) {
+/** Does what `typeorm migration:generate` does, and adds the indexes that an entity cannot declare. */
+export function generate({ before, after }, file) {
+  const added = after.slice(before.length).filter(({ hasExpression }) => hasExpression);
+  const indexes = added.map(
+    ({ name }) => `CREATE INDEX "${name}_lower" ON "${name}" (${EXPRESSION})`,
+  );
   return withSource(file, { entities: after.map(entityOf) }, async ({ driver }) => {
     const { upQueries } = await driver.createSchemaBuilder().log();
-    return upQueries.map(({ query }) => query);
+    return [...upQueries.map(({ query }) => query), ...indexes];
   });
+}
+
+/** Writes the expression again, if an error asks for that. */
+export function corrected(generated, { message }) {
+  if (!message.includes('no such column: "null"')) return undefined;
+  return generated.map((each) => each.replace('"null"', EXPRESSION));
 }
 
 export async function up(queryRunner, generated, appended) {
