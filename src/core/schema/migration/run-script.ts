@@ -36,7 +36,7 @@ export function runScript(
   function executeAt(position: number): void {
     const statement = statements[position];
     try {
-      if (quotes !== 'names-and-texts') refuseRuinedIndex(sql, statement);
+      refuseRuinedIndex(sql, statement, quotes === 'names-and-texts');
       executeCounted(connection, keepingRowids(sql, script, statement), quotes);
       if (quotes === 'names-and-texts') refuseCopyOfMissingColumn(sql, statement);
     } catch (error) {

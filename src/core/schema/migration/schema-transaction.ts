@@ -262,8 +262,8 @@ export class SchemaTransaction {
 
   /** Call this before each statement of the migration's function. */
   prepareFor(statement: string): void {
-    if (this.#lenientFunction) this.#lenientFunction.prepareFor(statement);
-    else refuseRuinedIndex(this.context.store.sql, statement);
+    this.#lenientFunction?.prepareFor(statement);
+    refuseRuinedIndex(this.context.store.sql, statement, this.#lenientFunction !== undefined);
     this.#recreated?.prepareFor(statement);
     this.#tracker.prepareFor(statement);
     this.#movedRowids?.prepareFor(statement);
