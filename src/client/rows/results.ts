@@ -1,4 +1,5 @@
 import {
+  BoundedCache,
   isBytes,
   type LogIndex,
   NO_ROWID,
@@ -118,7 +119,7 @@ export type RowFactory = (values: Value[]) => Row;
 
 /** Maximum number of column lists for which a row-building function is cached. Applications use few distinct lists. */
 const SHAPES_MAX = 512;
-const shapes = new Map<string, RowFactory>();
+const shapes = new BoundedCache<string, RowFactory>(SHAPES_MAX);
 
 /**
  * Returns a function that creates rows. The function is cached for each list of columns: creating it is the main cost,
@@ -130,7 +131,6 @@ export function rowFactory(columns: readonly string[], form: RowForm): RowFactor
   let factory = shapes.get(key);
   if (factory === undefined) {
     factory = form === 'plain' ? newPlainFactory(columns) : newRowFactory(columns);
-    if (shapes.size >= SHAPES_MAX) shapes.clear();
     shapes.set(key, factory);
   }
   return factory;

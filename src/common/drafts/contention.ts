@@ -1,3 +1,4 @@
+import { BoundedCache } from '../base/index.ts';
 import { type Classification, classify, statementShape } from '../sql/index.ts';
 
 /** How much the latest attempt counts in the share of conflicts. */
@@ -35,13 +36,12 @@ export class ConflictRate {
 
 /** Rates of conflict. Transactions are of one kind if they begin with the same SQL, apart from its literals, in one database. */
 export class Contention {
-  readonly #rates = new Map<string, ConflictRate>();
+  readonly #rates = new BoundedCache<string, ConflictRate>(KINDS_MAX);
 
   rateOf(database: string, firstSql: string): ConflictRate {
     const key = `${database} ${shapeOf(firstSql)}`;
     const known = this.#rates.get(key);
     if (known !== undefined) return known;
-    if (this.#rates.size >= KINDS_MAX) this.#rates.clear();
     const rate = new ConflictRate();
     this.#rates.set(key, rate);
     return rate;

@@ -1,4 +1,4 @@
-import { assert } from '../base/index.ts';
+import { assert, BoundedCache } from '../base/index.ts';
 import type { Value } from '../base/public.ts';
 import { canonicalSchema } from '../sql/index.ts';
 import type { DryRunReport } from './dry-run-report.ts';
@@ -200,9 +200,10 @@ export function fingerprintOf(rows: readonly Row[]): string {
   return digestOf(canonicalSchema(own));
 }
 
+/** Above the 100 unused lists that a database keeps, since a migration looks at each of them in turn. */
+const PROGRAMS_MAX = 192;
 /** Cache of parsed lists of migrations, by the hash of their content. Entries therefore never go stale. */
-const programs = new Map<string, Program>();
-const PROGRAMS_MAX = 64;
+const programs = new BoundedCache<string, Program>(PROGRAMS_MAX);
 
 export function knownProgram(digest: string, body: string): Program {
   const known = programs.get(digest);
@@ -212,7 +213,6 @@ export function knownProgram(digest: string, body: string): Program {
     program.digest === digest,
     'a stored list of migrations must match the digest under which it is stored',
   );
-  if (programs.size >= PROGRAMS_MAX) programs.clear();
   programs.set(digest, program);
   return program;
 }

@@ -1,3 +1,5 @@
+import { BoundedCache } from '../base/index.ts';
+
 /** Maximum number of SQL texts that are remembered as slow. */
 const STATEMENTS_MAX = 256;
 /** A slow execution adds this to its statement's score. Each attempt takes 1 off, whatever its result. */
@@ -17,12 +19,11 @@ interface SlowStatement {
  * for a few parameters, or because of a garbage collection.
  */
 export class SlowStatements {
-  readonly #statements = new Map<string, SlowStatement>();
+  readonly #statements = new BoundedCache<string, SlowStatement>(STATEMENTS_MAX);
 
   /** Records that the query with this SQL text took too long to run on the calling thread. */
   add(sql: string): void {
     const score = Math.min(SCORE_MAX, (this.#statements.get(sql)?.score ?? 0) + PENALTY);
-    if (this.#statements.size >= STATEMENTS_MAX) this.#statements.clear();
     this.#statements.set(sql, { score, skipsLeft: 2 ** (score - PENALTY) });
   }
 

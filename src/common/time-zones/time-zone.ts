@@ -1,3 +1,4 @@
+import { BoundedCache } from '../base/index.ts';
 import { posixTimeZone } from './posix-time-zone.ts';
 
 /** Returns by how many seconds a zone's clocks are ahead of UTC at a time, which is in ms since 1970. */
@@ -7,17 +8,16 @@ export type TimeZone = (atMs: number) => number;
 const OFFSET = /^GMT(?:([+-])(\d\d):(\d\d)(?::(\d\d))?)?$/;
 const CACHED_MAX = 64;
 const CACHED_LENGTH_MAX = 256;
-const cache = new Map<string, TimeZone | undefined>();
+const cache = new BoundedCache<string, { readonly zone: TimeZone | undefined }>(CACHED_MAX);
 
 /** Takes a name such as `Europe/Berlin`, an offset such as `GMT+05:30`, or `TZ=` and POSIX rules. Returns undefined otherwise. */
 export function timeZoneNamed(name: string): TimeZone | undefined {
   const cached = cache.get(name);
-  if (cached !== undefined || cache.has(name)) return cached;
+  if (cached !== undefined) return cached.zone;
   const zone = OFFSET.test(name)
     ? () => secondsOf(name)
     : (posixTimeZone(name) ?? zoneOfRuntime(name));
-  if (cache.size >= CACHED_MAX) cache.clear();
-  if (name.length <= CACHED_LENGTH_MAX) cache.set(name, zone);
+  if (name.length <= CACHED_LENGTH_MAX) cache.set(name, { zone });
   return zone;
 }
 

@@ -1,3 +1,4 @@
+import { BoundedCache } from '../base/index.ts';
 import { characterData } from './character-data.ts';
 import { attachesToPrevious, composed, decomposed } from './normalization.ts';
 import { plainSpelling } from './plain-spelling.ts';
@@ -16,7 +17,7 @@ const CACHED_LENGTH_MAX = 8;
 export class TextKey {
   readonly #spell: (code: number) => string;
   /** The keys of recent segments. One of a single character is found by its code point. */
-  readonly #cache = new Map<number | string, string>();
+  readonly #cache = new BoundedCache<number | string, string>(CACHED_MAX);
 
   /** `spell` returns the key's text for a character of the case folding. */
   constructor(spell: (code: number) => string) {
@@ -50,7 +51,6 @@ export class TextKey {
     const codes = isSingle ? [segment] : Array.from(segment, (each) => codeAt(each, 0));
     let key = '';
     for (const code of caseFolded(codes)) key += this.#spell(code);
-    if (this.#cache.size >= CACHED_MAX) this.#cache.clear();
     if (isSingle || segment.length <= CACHED_LENGTH_MAX) this.#cache.set(segment, key);
     return key;
   }

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { must } from '../../common/base/index.ts';
+import { BoundedCache, must } from '../../common/base/index.ts';
 import { isPlaceholder } from '../../common/platform/index.ts';
 import { report } from '../standard-error.ts';
 import { checkAttachedFiles } from './attached-files.ts';
@@ -21,7 +21,7 @@ interface Driver {
 /** The methods of the drivers whose first argument is SQL. */
 const TAKE_SQL = new Set<PropertyKey>(['prepare', 'exec', 'run', 'get', 'all', 'each', 'map']);
 const REPORTED_MAX = 1024;
-const reported = new Set<string>();
+const reported = new BoundedCache<string, true>(REPORTED_MAX);
 /** The real driver's prototype for each of its connections. */
 const realPrototypes = new WeakMap<object, object>();
 
@@ -98,8 +98,7 @@ function alsoAccept(type: Class, accepts: (value: object) => boolean): void {
 }
 
 function reportLocal(path: string): void {
-  if (reported.has(path)) return;
-  if (reported.size === REPORTED_MAX) reported.clear();
-  reported.add(path);
+  if (reported.get(path)) return;
+  reported.set(path, true);
   report('info', `${path} is a local file and NOT replicated, because it is not in QUORATE_FILES`);
 }

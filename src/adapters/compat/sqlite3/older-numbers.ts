@@ -1,5 +1,5 @@
 import { databaseHandleOf, type Transactional } from '../../../client/index.ts';
-import { isDate, QuorateError, quorateErrorOf } from '../../../common/base/index.ts';
+import { BoundedCache, isDate, QuorateError, quorateErrorOf } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 
 /*
@@ -19,9 +19,9 @@ interface Key {
   readonly column: string;
 }
 
-/** The quoted keys that have such floats, by database. Sequelize opens a connection for each transaction. */
-const found = new Map<string, readonly Key[]>();
 const FOUND_MAX = 1024;
+/** The quoted keys that have such floats, by database. Sequelize opens a connection for each transaction. */
+const found = new BoundedCache<string, readonly Key[]>(FOUND_MAX);
 
 /** Throws NOT_SUPPORTED if a parameter would miss a key that the package has stored for it. */
 export async function refuseFloatKeys(
@@ -56,7 +56,6 @@ async function floatKeysOf(database: Transactional): Promise<readonly Key[]> {
     const key = { table: quoteIdentifier(table), column: quoteIdentifier(column) };
     if (await has(database, key, `= CAST(${key.column} AS INTEGER) || ?`, '.0')) keys.push(key);
   }
-  if (found.size >= FOUND_MAX) found.clear();
   found.set(name, keys);
   return keys;
 }

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { BoundedCache } from '../../base/index.ts';
 import { addressOf } from '../network/tcp-connection.ts';
 
 /** A host is reported after aborting this many TLS handshakes in a row. Fewer may be a member probing the port. */
@@ -11,10 +12,11 @@ export class Handshakes {
   readonly #sockets = new Map<string, Socket>();
 
   /** For each remote host, the number of TLS handshakes that it has aborted since its last successful one. */
-  readonly #hangUps = new Map<string, number>();
+  readonly #hangUps: BoundedCache<string, number>;
 
   constructor(most: number) {
     this.#most = most;
+    this.#hangUps = new BoundedCache(most);
   }
 
   /** Tracks a new handshake. At the limit, drops the oldest, since a genuine peer finishes within milliseconds. */
@@ -40,7 +42,6 @@ export class Handshakes {
   /** Records that a client aborted its TLS handshake. Returns true if its host has done so too often in a row. */
   hungUp(socket: Socket): boolean {
     const host = socket.remoteAddress ?? '';
-    if (this.#hangUps.size >= this.#most) this.#hangUps.clear();
     const count = (this.#hangUps.get(host) ?? 0) + 1;
     this.#hangUps.set(host, count);
     return count >= HANG_UPS;

@@ -129,6 +129,19 @@ describe('REGEXP', () => {
     expect(found).toEqual(ascii.filter((each) => meaning.test(each)));
   });
 
+  test('compiles each of many patterns only once', () => {
+    let checks = 0;
+    const { writer } = new EnginePair({}, { hooks: { progress: () => ++checks < 0 } });
+    const checksFor = (patterns: number): number => {
+      checks = 0;
+      const sql = `with recursive n(i) as (select 1 union all select i + 1 from n where i < 1000)
+        select count(*) from n where 'text' regexp '(?:ab){100}' || (i % ${patterns})`;
+      one(writer, sql);
+      return checks;
+    };
+    expect(checksFor(20)).toBeLessThan(checksFor(1) + 20);
+  });
+
   test('reads numbers and blobs as text, and gives NULL for NULL', () => {
     const sql =
       "12 regexp '^1.$', x'' regexp '^$', x'41' regexp 'A', null regexp 'a', 1 regexp null";

@@ -1,4 +1,4 @@
-import { COLUMN_TYPE, SQLITE } from '../../../common/base/index.ts';
+import { BoundedCache, COLUMN_TYPE, SQLITE } from '../../../common/base/index.ts';
 import {
   CASEFOLD_FUNCTION,
   SEARCH_KEY_FUNCTION,
@@ -8,9 +8,10 @@ import { CASEFOLD, SEARCH_KEY, SEARCH_WORDS, type TextKey } from '../../../commo
 import { SqlError } from '../nested-query.ts';
 import { FUNCTION, type Pointer, TRANSIENT } from '../wasm/sqlite-exports.ts';
 import { SCRATCH_BYTES, type SqlFunction, type SqliteLibrary } from '../wasm/sqlite-library.ts';
-import { Matcher, type ReportWork } from './regexp-matcher.ts';
+import { Matcher } from './regexp-matcher.ts';
 
-const MATCHERS_MAX = 8;
+/** The compiled patterns take at most about this many words of memory together. The largest possible one fits. */
+const MATCHERS_WORDS_MAX = 2_500_000;
 /** A statement's limits are checked after this much work, in the unit of `ReportWork`: some tens of microseconds. */
 const CHECK_WORK = 8192;
 /** The work for the key of one character. */
@@ -27,7 +28,7 @@ export class TextFunctions {
   readonly regexp: SqlFunction;
   readonly #library: SqliteLibrary;
   readonly #interrupts: (db: Pointer) => boolean;
-  readonly #matchers = new Map<string, Matcher>();
+  readonly #matchers = new BoundedCache<string, Matcher>(MATCHERS_WORDS_MAX);
   /** The work since the last check, over all calls. */
   #work = 0;
 
@@ -134,17 +135,16 @@ export class TextFunctions {
     const value = words[first + 1];
     const report = (work: number): void => this.#spend(context, work);
     if (exports.sqlite3_value_type(pattern) === COLUMN_TYPE.null) return;
-    const matcher = this.#matcherOf(this.#textOf(pattern), report);
-    if (exports.sqlite3_value_type(value) === COLUMN_TYPE.null) return;
-    exports.sqlite3_result_int(context, matcher.test(this.#textOf(value), report) ? 1 : 0);
-  }
-
-  #matcherOf(pattern: string, report: ReportWork): Matcher {
-    const known = this.#matchers.get(pattern);
-    if (known !== undefined) return known;
-    const matcher = new Matcher(pattern, report);
-    if (this.#matchers.size >= MATCHERS_MAX) this.#matchers.clear();
-    this.#matchers.set(pattern, matcher);
-    return matcher;
+    const source = this.#textOf(pattern);
+    const known = this.#matchers.get(source);
+    const wordsBefore = known?.words();
+    const matcher = known ?? new Matcher(source, report);
+    try {
+      if (exports.sqlite3_value_type(value) === COLUMN_TYPE.null) return;
+      exports.sqlite3_result_int(context, matcher.test(this.#textOf(value), report) ? 1 : 0);
+    } finally {
+      // A matcher grows with the texts that it sees.
+      if (matcher.words() !== wordsBefore) this.#matchers.set(source, matcher, matcher.words());
+    }
   }
 }

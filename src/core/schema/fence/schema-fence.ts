@@ -1,4 +1,4 @@
-import { failure, type RequestFailure, utf8 } from '../../../common/base/index.ts';
+import { BoundedCache, failure, type RequestFailure, utf8 } from '../../../common/base/index.ts';
 import {
   declaresNoMigrations,
   OPERATOR,
@@ -59,7 +59,7 @@ export class Fence {
   /** Root page of the table whose random token changes with the migration tables; 0 = there is no such table. */
   #root = 0;
   readonly #token = new Uint8Array(TOKEN_BYTES);
-  readonly #accessCache = new Map<string, SchemaAccess>();
+  readonly #accessCache = new BoundedCache<string, SchemaAccess>(CACHED_MAX);
 
   /** The page on which the cached decisions depend, besides page 1; 0 = none. */
   get page(): number {
@@ -98,7 +98,6 @@ export class Fence {
     let access = this.#accessCache.get(declaration);
     if (access === undefined) {
       access = this.#root === 0 ? unmigrated(declaration) : decideAccess(connection(), declaration);
-      if (this.#accessCache.size >= CACHED_MAX) this.#accessCache.clear();
       this.#accessCache.set(declaration, access);
     }
     return writes ? access.write : access.read;

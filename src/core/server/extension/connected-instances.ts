@@ -1,3 +1,4 @@
+import { BoundedCache } from '../../../common/base/index.ts';
 import { heartbeatSender } from '../../../common/migration-rules/index.ts';
 import type { AnswerSink, Caller } from '../../node/index.ts';
 import { requestWithoutLimits, type SessionContext } from '../session-context.ts';
@@ -8,25 +9,23 @@ const NO_ANSWER: AnswerSink = { rows: () => undefined, end: () => undefined };
 export class ConnectedInstances {
   readonly #context: SessionContext;
   /** The database of each instance, by its id. */
-  readonly #databases = new Map<string, string>();
+  readonly #databases: BoundedCache<string, string>;
 
   constructor(context: SessionContext) {
     this.#context = context;
+    this.#databases = new BoundedCache(context.limits.schemaClients);
   }
 
   /** Call this with each schema request. */
   note(database: string, json: string): void {
     const id = heartbeatSender(json);
-    if (id === undefined) return;
-    // Those that still run are back with their next heartbeat.
-    if (this.#databases.size >= this.#context.limits.schemaClients) this.#databases.clear();
-    this.#databases.set(id, database);
+    if (id !== undefined) this.#databases.set(id, database);
   }
 
   /** Reports that the connection has closed. If that fails, the instances count until their lease ends. */
   close(caller: Caller): void {
     const { services } = this.#context;
-    for (const [id, database] of this.#databases) {
+    for (const [id, database] of this.#databases.entries()) {
       if (!services.isLeader()) break;
       const work = { action: 'schema', json: JSON.stringify({ op: 'disconnected', id }) } as const;
       services.execute(requestWithoutLimits(database, work, 'extension', 'linearizable'), {
