@@ -55,6 +55,7 @@ export type {
   ReplicaLag,
   ReplicaReport,
   SpaceReport,
+  TextKeyTable,
   WorkProgress,
 } from './common/metrics/public.ts';
 export type { TlsOptions, TlsTrust } from './common/platform/public.ts';

@@ -8,7 +8,7 @@ import { caughtUp, lead } from '../support/processes/members.ts';
 import { eventually, freePort, NodeProcess } from '../support/processes/processes.ts';
 import { answerOf, Program } from '../support/processes/program.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_0_6 } from './earlier-releases.ts';
+import { buildRelease, RELEASE_0_6, RELEASE_0_7 } from './earlier-releases.ts';
 import { buildCNode, interoperabilityRequired } from './peers.ts';
 
 const root = directoryForFile('text-keys-upgrade');
@@ -93,6 +93,34 @@ test('a schema gets text keys only after an upgrade, and keeps them through a fa
   await lead(db, servers[1]);
   await expect(db.restore(backup)).rejects.toThrow(`${servers[0]} runs an older version`);
   await expect(db.restore(backup, { tables: ['user'] })).rejects.toThrow('runs an older version');
+});
+
+test('a schema gets the search words only once no member runs 0.7.0', async () => {
+  await buildRelease(RELEASE_0_7, join(root, 'release-0.7'));
+  const older = join(root, 'release-0.7/bin/quorate.js');
+  const ports = [await freePort(), await freePort()];
+  const servers = ports.map((port) => `127.0.0.1:${port}`);
+  const start = async (i: number, program?: string): Promise<void> => {
+    await nodes[i]?.stop();
+    const joins = i === 0 ? [] : ['--join', servers[0]];
+    nodes[i] = NodeProcess.inPlace(ports[i], join(root, `words${i}`), joins, program);
+    await nodes[i].start();
+  };
+  await start(0);
+  await start(1, older);
+  await caughtUp(servers[1]);
+  await using db = connect({ servers, ...PATIENT });
+  await lead(db, servers[0]);
+  await eventually('the index', () => db.executeMultiple(`begin; ${TABLE}; ${INDEX}; commit`));
+  const view = 'create view words as select quorate_search_words(email) from user';
+  await expect(db.execute(view)).rejects.toThrow(/older version.*quorate_search_words/);
+  await start(1);
+  await eventually('the view', () => db.execute(view));
+  await start(1, older);
+  await eventually('a report of the view alone', async () => {
+    const { said } = await answerOf(['status', '-s', servers[0], '--json']);
+    return /lacks quorate_search_words\(\)\. [^"]*: words in app\./.test(said) || undefined;
+  });
 });
 
 test('a program on the drivers of 0.6.0 can still register its own regexp', async () => {

@@ -73,6 +73,8 @@ export interface MigrationContext extends CompatibilityContext {
       readonly change?: string | undefined;
       readonly mayRerun?: boolean | undefined;
       readonly quotedStrings?: boolean | undefined;
+      readonly typeorm?: boolean | undefined;
+      readonly recreate?: readonly string[] | undefined;
     };
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly startedMs: number;
