@@ -37,6 +37,7 @@ export {
   type Role,
   type TableName,
   type Term,
+  type TextKeyTable,
   type Value,
 } from './common/base/public.ts';
 export type {
@@ -55,7 +56,6 @@ export type {
   ReplicaLag,
   ReplicaReport,
   SpaceReport,
-  TextKeyTable,
   WorkProgress,
 } from './common/metrics/public.ts';
 export type { TlsOptions, TlsTrust } from './common/platform/public.ts';

@@ -27,5 +27,6 @@ export type {
   Role,
   TableName,
   Term,
+  TextKeyTable,
   Value,
 } from './types.ts';

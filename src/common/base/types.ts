@@ -185,3 +185,9 @@ export interface TableName {
   readonly database: string;
   readonly table: string;
 }
+
+/** A table or view that uses a text key. */
+export interface TextKeyTable extends TableName {
+  /** Whether it uses `quorate_search_words`, which more releases lack than the other keys. */
+  readonly usesSearchWords?: boolean | undefined;
+}

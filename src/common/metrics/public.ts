@@ -12,8 +12,8 @@ import type {
   NodeId,
   Readiness,
   Role,
-  TableName,
   Term,
+  TextKeyTable,
 } from '../base/public.ts';
 
 /** A node's current measurements, from `node.measurements()` or as JSON on the HTTP port. Counters begin at startup. */
@@ -445,10 +445,4 @@ export interface ReplicaLag {
   readonly state: 'following' | 'copying' | 'slow' | 'silent';
   /** Number of log entries that it lacks. */
   readonly lag: number;
-}
-
-/** A table or view that uses a text key. */
-export interface TextKeyTable extends TableName {
-  /** Whether it uses `quorate_search_words`, which more releases lack than the other keys. */
-  readonly usesSearchWords?: boolean | undefined;
 }

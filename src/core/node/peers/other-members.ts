@@ -5,7 +5,7 @@ import {
   type NodeId,
   objectOf,
   recordOf,
-  type TableName,
+  type TextKeyTable,
   type Timer,
 } from '../../../common/base/index.ts';
 import { ABILITIES, type WhoRequest, type WhoResponse } from '../../../common/wire/index.ts';
@@ -67,7 +67,7 @@ interface OtherMember {
  */
 export class OtherMembers {
   /** Some of the tables that a member cannot use, because it lacks the text keys. The SQL thread reports them. */
-  textKeyTables: readonly TableName[] = [];
+  textKeyTables: readonly TextKeyTable[] = [];
   readonly #node: AskingNode;
   readonly #underWay = new Set<string>();
   #members: readonly Member[] = [];

@@ -9,8 +9,8 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import { retryJob } from './job.ts';
 import { putRow } from './put-row.ts';
+import { record } from './record.ts';
 import { rerecord } from './rerecord.ts';
-import { record } from './schema-transaction.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 
 /** Runs an operator's command, such as hold or repair, which needs only a leader (MI10). Records who gave it and why. */

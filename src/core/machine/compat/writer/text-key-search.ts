@@ -1,5 +1,9 @@
-import { type Clock, QuorateError, type Timer } from '../../../../common/base/index.ts';
-import type { TextKeyTable } from '../../../../common/metrics/public.ts';
+import {
+  type Clock,
+  QuorateError,
+  type TextKeyTable,
+  type Timer,
+} from '../../../../common/base/index.ts';
 import { callsSearchWords, textKeyFunction } from '../../../../common/sql/index.ts';
 import { InternalSql } from '../../../engine/index.ts';
 import type { PageStore } from '../../../pages/index.ts';
