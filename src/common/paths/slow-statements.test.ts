@@ -19,12 +19,12 @@ test('the skipped executions double with each failure, and halve with each succe
   expect(skipsAfterFailure(texts)).toBe(8);
 });
 
-test('when there are too many statements, the latest is remembered', () => {
+test('when there are too many statements, the oldest is forgotten', () => {
   const texts = new SlowStatements();
   for (let i = 0; i <= 256; i++) texts.add(`text ${i}`);
   expect([texts.skip('text 0'), texts.skip('text 255'), texts.skip('text 256')]).toEqual([
     false,
-    false,
+    true,
     true,
   ]);
 });
