@@ -52,7 +52,7 @@ test.skipIf(postgresProblem !== undefined)(
       expect(ours, typed).toEqual(expect.arrayContaining(theirs[i]));
       if (ours.length > theirs[i].length) differing.add(name);
     }
-    // PostgreSQL keeps the vowel marks of Arabic, and finds no word inside a sentence without spaces.
-    expect([...differing]).toEqual(['Arabic', 'Chinese', 'Japanese', 'Korean', 'Thai']);
+    // PostgreSQL keeps Arabic's vowel marks and Hindi's nukta, and finds no word inside a sentence without spaces.
+    expect([...differing]).toEqual(['Arabic', 'Hindi', 'Chinese', 'Japanese', 'Korean', 'Thai']);
   },
 );

@@ -111,7 +111,8 @@ test('a schema gets the search words only once no member runs 0.7.0', async () =
   await caughtUp(servers[1]);
   await using db = connect({ servers, ...PATIENT });
   await lead(db, servers[0]);
-  await eventually('the index', () => db.executeMultiple(`begin; ${TABLE}; ${INDEX}; commit`));
+  await db.executeMultiple(TABLE);
+  await eventually('the index', () => db.execute(INDEX));
   const view = 'create view words as select quorate_search_words(email) from user';
   await expect(db.execute(view)).rejects.toThrow(/older version.*quorate_search_words/);
   await start(1);
