@@ -1,7 +1,9 @@
 import { once } from 'node:events';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
+import process from 'node:process';
 import { expect, onTestFinished, test } from 'vitest';
+import { FaultyHost, prepareFaults } from '../../support/processes/faults.ts';
 import { freeAddress } from '../../support/processes/processes.ts';
 import { PATIENT, Shop } from './shop.ts';
 
@@ -76,6 +78,29 @@ test('a project and its copy run together, each on its own data', async () => {
   for (const each of all) expect(await each.ask('query', COUNT)).toEqual([{ items: 4 }]);
   expect(await server.ask('query', 'select * from item')).toEqual([{ name: 'lamp', color: null }]);
 });
+
+test.runIf(process.platform === 'linux')(
+  'a copy whose node is slow to elect itself does not turn to the original',
+  async () => {
+    const original = new Shop();
+    const server = original.start(DEVELOPMENT);
+    await server.ask('query', ADD);
+    const copy = original.copy();
+    const root = prepareFaults();
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    const host = new FaultyHost(root);
+    // Longer than a starting node waits for its own election.
+    host.strike('sync', 'slow', 2_200);
+    const slow = copy.start({
+      ...DEVELOPMENT,
+      ...host.env,
+      FAULTS_DIRECTORY: copy.path('quorate-data/metadata'),
+    });
+    await slow.ask('query', ADD);
+    expect(host.hits).toBeGreaterThan(0);
+    expect(await server.ask('query', COUNT)).toEqual([{ items: 1 }]);
+  },
+);
 
 test('outside development, the copy of a running node is refused', async () => {
   const original = new Shop();

@@ -22,7 +22,8 @@ export function prepareFaults(): string {
 export class FaultyHost {
   /** File calls are affected below this directory. */
   readonly directory: string;
-  readonly #env: NodeJS.ProcessEnv;
+  /** The variables that put a process on this host. */
+  readonly env: NodeJS.ProcessEnv;
   readonly #control: number;
 
   constructor(root: string) {
@@ -30,7 +31,7 @@ export class FaultyHost {
     const control = `${this.directory}.control`;
     this.#control = openSync(control, 'w+');
     this.heal();
-    this.#env = {
+    this.env = {
       LD_PRELOAD: join(root, 'faults.so'),
       FAULTS_CONTROL: control,
       FAULTS_DIRECTORY: `${this.directory}/`,
@@ -65,6 +66,6 @@ export class FaultyHost {
     runtime: readonly string[] = [process.execPath],
   ): Program {
     const command = [...runtime, PROGRAM, 'start', '--dir', join(this.directory, name)];
-    return new Program([...command, ...flags], { env: this.#env });
+    return new Program([...command, ...flags], { env: this.env });
   }
 }
