@@ -4,7 +4,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { appendFileSync, readFileSync } from 'node:fs';
 import process from 'node:process';
 
-const { startNode } = await import('/usr/local/lib/node_modules/quorate/dist/index.js');
+const { startNode } = await import('/usr/local/lib/node_modules/quorate/dist/app/quorate.js');
 const [directory, address, acknowledged, mode] = process.argv.slice(2);
 const KEPT_BODIES = 200;
 const digest = (body) => createHash('sha256').update(body).digest('hex');
