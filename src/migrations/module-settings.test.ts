@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { deploymentsForFile } from '../../test/support/migrations/deployments.ts';
+import { SHOPS, TRIGGERS } from '../../test/support/search-box.ts';
 import { lintMigrations } from '../app/files/check-migrations.ts';
 import { SETTINGS } from './import/settings.ts';
 
@@ -50,6 +51,25 @@ test('an export that is no setting, but has the name of one, is reported and sti
   expect(await newTarget().deploy(migrations)).toBe('applied');
 });
 
+test("a module that exports the names of a contract's settings still loads", async () => {
+  const text = moduleOf(TABLES, { after: ['active'], soakMs: 5 });
+  expect(await newTarget().deploy(await folder({ '1.mjs': text }, { handle }))).toBe('applied');
+});
+
+test.each([
+  [REBUILD, /recreate names notes, .* would lose by_text, logs/],
+  ['drop table note', /^applied$/],
+])(
+  'a misspelled recreate fails only if a rebuild would lose something: %s',
+  async (sql, outcome) => {
+    const files = {
+      '1.mjs': moduleOf(`${TABLES}; ${TRIGGER}`),
+      '2.mjs': moduleOf(sql, { recreate: ['notes'], mayLoseRows: true }),
+    };
+    expect(await newTarget().deploy(await folder(files, { handle }))).toMatch(outcome);
+  },
+);
+
 test.each([
   [REBUILD, 'by_text,logs,note'],
   [`${REBUILD}; ${REBUILD}`, 'by_text,logs,note'],
@@ -79,4 +99,19 @@ test('a folder of modules may have repeatable SQL', async () => {
     expect(await deploy(await folder(files, { handle }))).toBe('applied');
     expect(await list(OBJECTS)).toContain('logs');
   }
+});
+
+test("the manual's search box finds what later migrations write, also around a rebuild", async () => {
+  const { deploy, list } = newTarget();
+  const rebuild = `create table new_shop (id integer primary key, name text not null, address text, open);
+    insert into new_shop select *, 1 from shop; drop table shop; alter table new_shop rename to shop`;
+  const files = {
+    '1.mjs': moduleOf(SHOPS + TRIGGERS),
+    '2.mjs': moduleOf("insert into shop (name) values ('Bakery'), ('Florist')"),
+    '3.mjs': moduleOf(rebuild, { recreate: ['shop'] }),
+    '4.mjs': moduleOf("update shop set name = 'Butcher' where id = 2"),
+    'place.repeatable.sql': TRIGGERS,
+  };
+  expect(await deploy(await folder(files, { handle }))).toBe('applied');
+  expect(await list('select name from place order by rowid')).toBe('bakery,butcher');
 });

@@ -88,3 +88,8 @@ test('a misspelled column in backquotes keeps the error of SQLite', async () => 
   const files = FORMS.file('create index i on member (`emial`)');
   expect(await newTarget().deploy(await folder(files))).toContain('no such column: emial;');
 });
+
+test('a function whose name is in backquotes is no misquoted expression', async () => {
+  const files = FORMS.file('create index i on member (`lower`(`email`))');
+  expect(await newTarget().deploy(await folder(files))).toBe('applied');
+});

@@ -1,7 +1,7 @@
 import { CASEFOLD, SEARCH_KEY, SEARCH_WORDS } from './text-keys.ts';
 
-/** White space, commas, CJK punctuation, and what a query cannot contain: NUL and halves of surrogate pairs. */
-const BETWEEN_WORDS = /[\s\0,;\u3001\u3002\uff0c\uff1b\ud800-\udfff]+/u;
+/** White space, commas, Arabic and CJK punctuation, and what a query cannot contain: NUL and halves of surrogate pairs. */
+const BETWEEN_WORDS = /[\s\0,;\u060c\u061b\u3001\u3002\uff0c\uff1b\ud800-\udfff]+/u;
 
 /**
  * Returns the same as the SQL function `quorate_casefold`: a key that is equal for strings which differ only in case, or in how

@@ -8,6 +8,8 @@ import { folderError } from './text.ts';
 /** Only a function can pause between its statements. */
 const EXPORTS = [...SETTINGS, 'idleMs'] as const;
 
+const ONLY_IN_CONTRACTS = 'only a migration of kind contract has that setting';
+
 type ModuleSettings = Pick<CodeMigrationOptions, (typeof EXPORTS)[number]>;
 
 /**
@@ -22,7 +24,9 @@ export function moduleSettings(
   const settings: ModuleSettings = {};
   const notices: FileNotice[] = [];
   for (const name of EXPORTS.filter((each) => (exported[each] ?? undefined) !== undefined)) {
-    const form = requiredForm(name, exported[name]);
+    const isMisplaced = kind !== 'contract' && (name === 'after' || name === 'soakMs');
+    const form =
+      requiredForm(name, exported[name]) ?? (isMisplaced ? ONLY_IN_CONTRACTS : undefined);
     if (form === undefined) Object.assign(settings, { [name]: exported[name] });
     else if (name === 'mayLoseRows') throw folderError(path, `the export ${form}`);
     else {

@@ -46,15 +46,8 @@ export class RecreatedObjects {
       if (this.#script.recreates.has(table)) createMissing(this.#sql, migration, objects);
     }
     const unmatched = unmatchedRecreates(this.#script);
-    if (unmatched.length === 0) return;
-    for (const [{ table }, objects] of this.#objects) {
-      const lost = objects.filter((each) => !isInternalName(each.name) && !exists(this.#sql, each));
-      if (lost.length === 0) continue;
-      const why =
-        `${migration}: the option recreate names ${namesText(unmatched)}, which the migration does not rebuild, and the rebuild ` +
-        `of ${table} would lose ${namesText(lost.map(({ name }) => name))}: correct the name. ${LENIENT_REMEDY}`;
-      throw new QuorateError('MIGRATION_FAILED', why);
-    }
+    for (const [{ table }, objects] of this.#objects)
+      refuseMisspelled(this.#sql, migration, unmatched, table, objects);
   }
 }
 
@@ -66,6 +59,8 @@ export class RecreatedInFunction {
   readonly #renamed = new Map<string, TableObject>();
   /** By name, the objects that were dropped with one of the tables. */
   readonly #dropped = new Map<string, TableObject>();
+  /** The objects of each table that was renamed or dropped, whether it is listed or not. */
+  readonly #vacated = new Map<string, readonly TableObject[]>();
 
   constructor(sql: InternalSql, tables: readonly string[]) {
     this.#sql = sql;
@@ -77,7 +72,9 @@ export class RecreatedInFunction {
     const change = changeOf(wordsOf(statement));
     if (change.kind !== 'rename-table' && change.kind !== 'drop-table') return;
     const isListed = this.#tables.some((each) => sameName(each, change.table));
-    for (const each of objectsOf(this.#sql, change.table)) {
+    const objects = objectsOf(this.#sql, change.table);
+    if (!this.#vacated.has(change.table)) this.#vacated.set(change.table, objects);
+    for (const each of objects) {
       if (isInternalName(each.name)) continue;
       const original = this.#renamed.get(each.name) ?? (isListed ? each : undefined);
       if (original === undefined) continue;
@@ -89,7 +86,30 @@ export class RecreatedInFunction {
   finish(migration: string): void {
     const sql = this.#sql;
     sql.asUser(() => createMissing(sql, migration, [...this.#dropped.values()]));
+    const rebuilt = [...this.#vacated].filter(([name]) => exists(sql, { type: 'table', name }));
+    const unmatched = this.#tables.filter(
+      (each) => !rebuilt.some(([name]) => sameName(name, each)),
+    );
+    for (const [table, objects] of rebuilt)
+      refuseMisspelled(sql, migration, unmatched, table, objects);
   }
+}
+
+/** Throws MIGRATION_FAILED if `recreate` has names that match no rebuild, while the rebuild of `table` has lost something. */
+function refuseMisspelled(
+  sql: InternalSql,
+  migration: string,
+  unmatched: readonly string[],
+  table: string,
+  objects: readonly TableObject[],
+): void {
+  if (unmatched.length === 0) return;
+  const lost = objects.filter((each) => !isInternalName(each.name) && !exists(sql, each));
+  if (lost.length === 0) return;
+  const why =
+    `${migration}: the option recreate names ${namesText(unmatched)}, which the migration does not rebuild, and the rebuild ` +
+    `of ${table} would lose ${namesText(lost.map(({ name }) => name))}: correct the name. ${LENIENT_REMEDY}`;
+  throw new QuorateError('MIGRATION_FAILED', why);
 }
 
 function objectsOf(sql: InternalSql, table: string): TableObject[] {
@@ -98,7 +118,7 @@ function objectsOf(sql: InternalSql, table: string): TableObject[] {
   return rows.map(([type, name, definition]) => ({ type, name, definition }));
 }
 
-function exists(sql: InternalSql, { type, name }: TableObject): boolean {
+function exists(sql: InternalSql, { type, name }: Omit<TableObject, 'definition'>): boolean {
   return sql.has`select 1 from sqlite_schema where type = ${type} and name = ${name} collate nocase`;
 }
 

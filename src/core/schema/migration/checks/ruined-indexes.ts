@@ -58,7 +58,9 @@ function misquotedKeyText(
     (text, { start, end, written }) => text.slice(0, start) + written + text.slice(end),
     statement,
   );
-  if (pieces.length === 0 || !compiles(sql, corrected, 'names')) return undefined;
+  // The name of a function may stand in backquotes too.
+  if (pieces.length === 0 || compiles(sql, statement)) return undefined;
+  if (!compiles(sql, corrected, 'names')) return undefined;
   const line = corrected.slice(statementStart(corrected)).trim().replace(/;$/, '');
   return `the index ${name} has an expression in backquotes, as drizzle-kit writes it, which SQLite takes for the name of a column. Replace the statement with: ${line}`;
 }
