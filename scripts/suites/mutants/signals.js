@@ -44,6 +44,9 @@ export const signals = [
         ".some(isAvailable) ? '' : ''",
       ],
     ],
-    profiles: ['drains'],
+    directed: [
+      'proof/sim/signals.long.test.ts',
+      'a drain that waits for /available keeps the majority',
+    ],
   },
 ];

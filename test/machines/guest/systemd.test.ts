@@ -88,7 +88,7 @@ describe.each([
     setUp: `echo QUORATE_BACKUP_TO=/mnt/backup/notes >backup.env
       cp -r /lab/notes /opt
       tar --extract --file /lab/modules.tar --directory /opt/notes
-      ln -s /usr/local/lib/node_modules/quorate /opt/notes/node_modules
+      cp -r /usr/local/lib/node_modules/quorate /opt/notes/node_modules
       ${commandsOf(RECIPE, 'useradd')}`,
   },
 ])('the unit $name', ({ name, setUp }) => {
