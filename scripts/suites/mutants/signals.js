@@ -45,8 +45,8 @@ export const signals = [
       ],
     ],
     directed: [
-      'proof/sim/signals.long.test.ts',
-      'a drain that waits for /available keeps the majority',
+      'app/members/member-readiness.test.ts',
+      'a voter whose disk has stalled is unavailable',
     ],
   },
 ];

@@ -11,7 +11,7 @@ const ROWS_PER_WRITE = 40;
 const ROW_BYTES = 100_000;
 const WRITES = Math.ceil((1.1 * LIMIT_MIB * MIB) / (ROWS_PER_WRITE * ROW_BYTES));
 /** The guest's clock is real here, so its nodes seem tens of times slower than usual. */
-const PATIENT = '--election-timeout 20000 --heartbeat 2000';
+const PATIENT = '--election-timeout 20000 --heartbeat 2000 --write-queue-ms 600000';
 const LOAD = `INSERT INTO item WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${ROWS_PER_WRITE})
   SELECT randomblob(${ROW_BYTES}) FROM n;`;
 const SLOW_READ =
