@@ -5,8 +5,10 @@ import {
   type DiskLock,
   isDiskFull,
   type Logger,
+  type Naming,
   QuorateError,
   silent,
+  termsOf,
   withAdvice,
   withResolvers,
 } from '../common/base/index.ts';
@@ -62,16 +64,23 @@ export class LockedDisk extends DiskLayer {
 }
 
 interface NodeDirectory extends DirectoryOptions {
+  readonly naming?: Naming | undefined;
   readonly replica?: boolean | undefined;
   readonly isDevelopment?: boolean | undefined;
 }
 
 /** Opens a data directory, and creates it if it is missing. Throws DIRECTORY_UNUSABLE with advice. */
 export async function openDirectory(
-  { dir, encryptionKey, replica, isDevelopment }: NodeDirectory,
+  { dir, encryptionKey, replica, isDevelopment, naming }: NodeDirectory,
   log: Logger = silent,
 ): Promise<Disk> {
-  const options = { encryptionKey, log, skipsSyncs: replica, triesLockOnce: isDevelopment };
+  const options = {
+    encryptionKey,
+    log,
+    skipsSyncs: replica,
+    triesLockOnce: isDevelopment,
+    terms: termsOf({ naming }),
+  };
   const disk = await openDisk(dir, options).catch((error: unknown) => {
     throw directoryUnusable(error);
   });

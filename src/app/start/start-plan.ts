@@ -129,9 +129,12 @@ function joins({ start = 'auto', join = [] }: StartOptions): boolean {
 }
 
 function ofOnlyVoter(disk: Disk, known: Identity, options: StartOptions): QuorateError {
+  const terms = termsOf(options);
+  const listed =
+    options.peers === undefined ? '' : ` and the new address in ${terms.setting('--peers')}`;
   return ofAnotherNode(
     `${disk.path} belongs to the node at ${known.address}, not ${options.address}. That node is the only voter of its cluster, so keep the directory: it may hold the only ` +
-      `copy of the data. If the address of this host has changed, start the node with ${termsOf(options).setting('--moved')}, and it continues with all its data`,
+      `copy of the data. If the address of this host has changed, start the node with ${terms.setting('--moved')}${listed}, and it continues with all its data`,
   );
 }
 

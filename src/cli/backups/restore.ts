@@ -104,7 +104,9 @@ export const restoreCommand: Command = {
 
 async function runAnyRestore(input: CommandInput): Promise<number> {
   const namesTarget = ['servers', 'dir', 'address', 'list'].some((name) => input.has(name));
-  if (namesTarget) return await runRestore(input);
+  // Without one of these, the user may just have forgotten --dir, and must not lose the running databases for it.
+  const selects = ['only', 'as', 'table', 'move'].some((name) => input.has(name));
+  if (namesTarget || !selects) return await runRestore(input);
   // The application whose file is imported must be stopped, and its node has ended with it.
   if (input.has('move') && modeOf(process.env) === 'development')
     return await startingDevelopmentNode(input, runRestore);

@@ -12,7 +12,7 @@ import {
   takeOverNode,
 } from '../../app/index.ts';
 import type { Database } from '../../client/index.ts';
-import { QuorateError, sameAddress } from '../../common/base/index.ts';
+import { ignoreFailure, QuorateError, sameAddress } from '../../common/base/index.ts';
 import type { Settings } from '../settings.ts';
 import { log, logger } from '../standard-error.ts';
 import { LeaderWatch } from './leader-watch.ts';
@@ -76,7 +76,13 @@ export class ClusterAccess {
     this.#node =
       development === undefined
         ? startConfiguredNode(options, variables, program)
-        : startDevelopmentNode({ ...this.#settings, node: options }, logger, program.share);
+        : startDevelopmentNode({ ...this.#settings, node: options }, logger, program.share).then(
+            (started) => {
+              // No other node will take over, as after its directory was deleted, so calls must not wait for one.
+              started?.on('stopped', () => void this.close().catch(ignoreFailure));
+              return started;
+            },
+          );
     return this.#node;
   }
 

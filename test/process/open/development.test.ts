@@ -165,6 +165,9 @@ test('every command that talks to a node finds the running one', async () => {
   expect(await output('migrate check -m migrations --dry-run')).not.toBe('no findings\n');
   await output('backup shop saved.sqlite');
   await server.ask('query', ADD);
+  expect((await shop.command('restore', 'shop=saved.sqlite')).stderr).toContain(
+    '--dir is required',
+  );
   await output('restore --only shop --yes saved.sqlite');
   await expect.poll(() => server.ask('query', COUNT), PATIENT).toEqual([{ items: 1 }]);
   await output('copy shop second');

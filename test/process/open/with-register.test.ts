@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import process from 'node:process';
 import { expect, test } from 'vitest';
@@ -33,6 +33,11 @@ const steps = {
   },
   child: () => execFileSync(process.execPath, [...process.execArgv, process.argv[1], 'library'], { cwd: 'migrations', stdio: 'inherit' }),
   dotenv: () => void Object.assign(process.env, JSON.parse(process.env.LATE)),
+  write() {
+    const db = new Database(FILE).exec(ADD);
+    console.log('writing');
+    setInterval(() => db.exec(ADD), 100);
+  },
   stay: () => new Promise(() => setInterval(() => undefined, 1000)),
 };
 for (const name of process.argv.slice(2)) await steps[name]();
@@ -101,4 +106,14 @@ test('in development, the printed command imports a file with data', async () =>
   const [command = stderr] = /cd .* restore .*/.exec(stderr) ?? [];
   expect(await new Program(['sh', '-c', command]).finish()).toMatchObject({ code: 0 });
   expect(await counts(shop, DEVELOPMENT, 'library')).toBe('2');
+});
+
+test('in development, statements fail once the directory is deleted', async () => {
+  const shop = project();
+  const server = start(shop, DEVELOPMENT, 'write');
+  await server.says('writing');
+  rmSync(shop.path('quorate-data'), { recursive: true, maxRetries: 5 });
+  const { code, stderr } = await server.finish();
+  expect(code, stderr).toBe(1);
+  expect(stderr).not.toContain('no leader');
 });

@@ -14,6 +14,7 @@ import {
   type Logger,
   type OpenMode,
   silent,
+  type Terms,
 } from '../../base/index.ts';
 import type { DirectoryClaim } from '../directory-lock/directory-claim.ts';
 import { lockDirectory } from '../directory-lock/directory-lock.ts';
@@ -29,6 +30,8 @@ const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR, S_IFDIR, S_IFMT, S_IFREG } = fs.const
 const FLAGS = { read: O_RDONLY, write: O_RDWR, create: O_RDWR | O_CREAT | O_EXCL };
 
 export interface DiskOptions {
+  /** Names the key's setting in errors. */
+  readonly terms?: Terms | undefined;
   /** Receives warnings, such as about a lock that C dqlite does not see, or a call that has to wait. */
   readonly log?: Logger;
   /**
@@ -58,6 +61,7 @@ export async function openDisk(path: string, options: DiskOptions = {}): Promise
     options.skipsSyncs ? new UnsyncedDisk(disk) : disk,
     options.encryptionKey,
     options.existing,
+    options.terms,
   );
 }
 

@@ -5,9 +5,10 @@ import {
   DiskLayer,
   type DiskLock,
   type FileInfo,
+  FLAG_TERMS,
   ignoreMissing,
   type OpenMode,
-  settingNamed,
+  type Terms,
 } from '../../base/index.ts';
 import { EncryptedFile, sizeOfContent } from './encrypted-file.ts';
 import { FileCipher, HEADER_BYTES, keyIdIn, SEALED_BYTES } from './file-cipher.ts';
@@ -115,6 +116,7 @@ export async function withKeys(
   disk: Disk,
   text: string | undefined,
   keepsKey = false,
+  terms: Terms = FLAG_TERMS,
 ): Promise<Disk> {
   const keys = text === undefined ? [] : parseFileKeys(text);
   const isGiven = keys.length > 0;
@@ -131,7 +133,7 @@ export async function withKeys(
     if (!isGiven) return disk;
     if (!(await disk.list()).some(({ name }) => DATA.test(name)))
       return new EncryptedDisk(disk, keys);
-    const remedy = `omit the key, or start the node with ${settingNamed('--encrypt', 'encrypt: true')} to encrypt its data`;
+    const remedy = `omit the key, or start the node with ${terms.setting('--encrypt')} to encrypt its data`;
     throw new DiskError('ENOKEY', `${disk.path} is not encrypted, but a key was given: ${remedy}`);
   }
   // If the directory's encryption marker file is damaged, accept the key: opening the other files will check it.
@@ -139,7 +141,7 @@ export async function withKeys(
     needed === undefined ||
     keys.some(({ id }) => id === needed) ||
     FileCipher.open(header, keys) !== undefined;
-  if (!isGiven || !fits) throw missingKey(disk.path, needed, keys);
+  if (!isGiven || !fits) throw missingKey(disk.path, needed, keys, terms);
   const isOwn = ({ id }: FileKey): boolean => keepsKey && id === needed;
   return new EncryptedDisk(disk, [...keys.filter(isOwn), ...keys.filter((key) => !isOwn(key))]);
 }
@@ -160,12 +162,17 @@ export async function finishEncryption(disk: Disk): Promise<void> {
   await disk.syncDirectory();
 }
 
-function missingKey(path: string, needed: string | undefined, keys: readonly FileKey[]): DiskError {
+function missingKey(
+  path: string,
+  needed: string | undefined,
+  keys: readonly FileKey[],
+  terms: Terms = FLAG_TERMS,
+): DiskError {
   const encrypted = needed === undefined ? 'encrypted' : `encrypted with key ${needed}`;
   const given = keys.map(({ id }) => id).join(' and ');
   return new DiskError(
     'ENOKEY',
-    `${path} is ${encrypted}, but ${given === '' ? 'no key was given' : `the given key is ${given}`}: pass the right key in ${settingNamed('--key-file', 'encryptionKey')}. If the key is lost, nobody ` +
+    `${path} is ${encrypted}, but ${given === '' ? 'no key was given' : `the given key is ${given}`}: pass the right key in ${terms.option('encryptionKey', '--key-file')}. If the key is lost, nobody ` +
       'can read this directory, but a cluster member can rejoin with a new directory and copy all data from the other members (docs/operate/lost-key.md)',
   );
 }
