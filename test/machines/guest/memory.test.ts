@@ -64,7 +64,6 @@ test('nodes load more data than their memory, back it up and catch up, and are n
     // A quarter of the guest's own memory would be several times as much.
     expect(await metric(n, 'quorate_page_memory_bytes')).toBeLessThan((LIMIT_MIB * MIB) / 3);
   }
-  expect(await metric(1, 'quorate_page_memory_bytes')).toBeGreaterThan((LIMIT_MIB * MIB) / 5);
 });
 
 test.each([

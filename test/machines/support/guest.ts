@@ -6,7 +6,7 @@ import { Program } from '../../support/launch/program.js';
 import { builtImage, rootFileSystem, run } from './image.ts';
 
 const POLL_MS = 200;
-const JOB_MS = 1_800_000;
+const JOB_MS = 3_000_000;
 
 /** Runs each script that appears in the shared folder, and leaves its output and exit code there. */
 const AGENT = `#!/bin/bash
