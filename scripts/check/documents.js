@@ -1,12 +1,13 @@
 // Checks documents: links inside the repository lead to existing files and headings, as do the pages that code and alert
-// rules name; the index lists every page; the manual names commits only where it compares releases; no text names a
-// path of the machine on which it was written; and shell commands can be pasted into both bash and zsh.
+// rules name; none of them leads to a page that has moved; the index lists every page; the manual names commits only
+// where it compares releases; no text names a path of the machine on which it was written; and shell commands can be
+// pasted into both bash and zsh.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { INDEX, SECTIONS } from '../../site/.vitepress/pages.js';
-import { slug } from '../docs/slug.js';
+import { anchors } from '../docs/anchors.js';
 import { shellProblems } from './shell-blocks.js';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
@@ -16,6 +17,7 @@ const WITH_COMMITS = new Set(['docs/reference/earlier-builds.md']);
 /** Seven or eight hex digits with both a letter and a digit, as a word of their own. */
 const COMMIT = /(?<![\w-])(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7,8}(?![\w-])/;
 const DOCUMENT = /\.md$/;
+const FOR_CONTRIBUTORS = /^docs\/(?:spec\/|architecture\.md$)/;
 /** Folders whose messages, comments and configuration files name pages of the manual. */
 const NAMING_PAGES = ['bench', 'bin', 'docs', 'examples', 'proof', 'scripts', 'src', 'test'];
 const TEXT_FILE = /(?:\.(?:[cm]?[jt]sx?|json|ya?ml|md|sh|sql|service|env)|Dockerfile)$/;
@@ -23,6 +25,12 @@ const TEXT_FILE = /(?:\.(?:[cm]?[jt]sx?|json|ya?ml|md|sh|sql|service|env)|Docker
 const NAMED_PAGE = /(?:\bdocs\/(?<!:\/\/\S*)|\bsee: ')([\w/-]+\.md)(?:#([\w-]+))?/g;
 const anchorsByDocument = new Map();
 const errors = [];
+/** These only point to other pages. They exist because messages of earlier releases name them. */
+const moved = files('docs', DOCUMENT).filter((name) => /^# This page has moved$/m.test(read(name)));
+
+function read(name) {
+  return readFileSync(join(root, name), 'utf8');
+}
 
 /** Returns the matching files in a folder, relative to the root and with slashes on every system. */
 function files(folder, pattern) {
@@ -39,32 +47,21 @@ function isSkipped(folder) {
 }
 
 function isManual(name) {
-  return name.startsWith('docs/') && !name.startsWith('docs/spec/');
-}
-
-/** Returns the anchors of a document, which are its headings. A repeated heading gets a number. */
-function anchors(name) {
-  const text = readFileSync(join(root, name), 'utf8').replaceAll(/^```[\s\S]*?^```/gm, '');
-  const counts = new Map();
-  return [...text.matchAll(/^#+ (.*)$/gm)].map(([, heading]) => {
-    const anchor = slug(heading.replaceAll(/\[([^\]]*)\]\([^)]*\)/g, '$1'));
-    const count = counts.get(anchor) ?? 0;
-    counts.set(anchor, count + 1);
-    return count === 0 ? anchor : `${anchor}-${count}`;
-  });
+  return name.startsWith('docs/') && !FOR_CONTRIBUTORS.test(name);
 }
 
 function checkTarget(name, target, anchor) {
   if (!existsSync(join(root, target))) errors.push(`${name}: no ${target}`);
+  else if (moved.includes(target)) errors.push(`${name}: ${target} has moved`);
   else if (anchor !== undefined && DOCUMENT.test(target)) {
-    if (!anchorsByDocument.has(target)) anchorsByDocument.set(target, anchors(target));
+    if (!anchorsByDocument.has(target)) anchorsByDocument.set(target, anchors(read(target)));
     if (!anchorsByDocument.get(target).includes(anchor))
       errors.push(`${name}: ${target} has no heading #${anchor}`);
   }
 }
 
 for (const name of files('.', DOCUMENT)) {
-  const text = readFileSync(join(root, name), 'utf8');
+  const text = read(name);
   for (const [, link, anchor] of text.matchAll(/\]\(([^)#\s]*)(?:#([^)]*))?\)/g)) {
     if (/^[a-z]+:/.test(link)) continue;
     checkTarget(name, link === '' ? name : posix.join(posix.dirname(name), link), anchor);
@@ -79,11 +76,11 @@ for (const name of files('.', DOCUMENT)) {
 
 const listed = SECTIONS.flatMap(({ pages }) => pages.map(({ path }) => path));
 for (const page of files('docs', DOCUMENT).filter(isManual)) {
-  if (page !== INDEX && !listed.includes(page)) errors.push(`${page}: list it in ${INDEX}`);
+  if (![INDEX, ...listed, ...moved].includes(page)) errors.push(`${page}: list it in ${INDEX}`);
 }
 
 for (const name of NAMING_PAGES.flatMap((folder) => files(folder, TEXT_FILE))) {
-  const text = readFileSync(join(root, name), 'utf8');
+  const text = read(name);
   for (const [, page, anchor] of text.matchAll(NAMED_PAGE))
     checkTarget(name, `docs/${page}`, anchor);
 }

@@ -1,4 +1,7 @@
-/** Returns the anchor of a heading, as git hosts make it from its text. The documentation site uses the same. */
+/**
+ * Returns the anchor of a heading, as git hosts make it from its text. The documentation site uses the same.
+ * @param {string} heading
+ */
 export function slug(heading) {
   return heading
     .trim()

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { renderMermaidSVG } from 'beautiful-mermaid';
 import { defineConfig } from 'vitepress';
 import { slug } from '../../scripts/docs/slug.js';
-import { SECTIONS } from './pages.js';
+import { isSearched, SECTIONS } from './pages.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
@@ -98,7 +98,13 @@ export default defineConfig({
     },
   },
   themeConfig: {
-    search: { provider: 'local' },
+    search: {
+      provider: 'local',
+      options: {
+        _render: (text, env, markdown) =>
+          isSearched(env.relativePath) ? markdown.render(text, env) : '',
+      },
+    },
     outline: [2, 3],
     sidebar: SECTIONS.map(({ title, pages }) => ({
       text: title,

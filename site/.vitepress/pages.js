@@ -1,4 +1,4 @@
-// The site's sidebar, which follows the index of the manual.
+// The site's sidebar and search, which follow the index of the manual.
 import { readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 
@@ -18,3 +18,12 @@ export const SECTIONS = sections.map((text) => ({
     path: posix.join('docs', link),
   })),
 }));
+
+const SEARCHED = SECTIONS.filter(({ title }) => title !== 'Appendix').flatMap(({ pages }) =>
+  pages.map(({ path }) => path),
+);
+
+/** The search covers the manual and the examples. Other documents are on the site only because links lead to them. */
+export function isSearched(path) {
+  return [INDEX, 'README.md', ...SEARCHED].includes(path) || path.startsWith('examples/');
+}

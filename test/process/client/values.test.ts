@@ -60,7 +60,9 @@ describe('through each API', () => {
   });
 
   test("the conversions are exactly those of the manual's table", () => {
-    const rows = page('reference/values.md').matchAll(/\| `([^`]+)` \| `([^`]+)` \| (.+) \|$/gm);
+    const rows = page('reference/sqlite-differences.md').matchAll(
+      /\| `([^`]+)` \| `([^`]+)` \| (.+) \|$/gm,
+    );
     const unlisted = new Set(trips);
     for (const [row, example, result, through] of rows) {
       for (const name of through.split(', ')) {
