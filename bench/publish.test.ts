@@ -85,6 +85,21 @@ test('the headline does not repeat a typical row that is also the worst', () => 
   ]);
 });
 
+test('the headline claims a lead only if each round is faster than all those of PostgreSQL', () => {
+  const rounds = [
+    [1_100, 0, 900, 0, 1_300],
+    [1_200, 0, 1_000, 0, 1_400],
+    [1_300, 0, 1_150, 0, 1_500],
+  ].map((rates) => runOf([rates], [], standardRows('tpcc-12')).outcomes[0]);
+  const results = NAMES.map((name, who) => ({
+    name,
+    runs: rounds.flatMap((round) => round.results[who].runs),
+  }));
+  expect(headline({ ...runOf([]), outcomes: [{ ...rounds[0], results }] })).toContain(
+    '| 1,000 | 1,200 (within noise) | 1,400 (1.4×) |',
+  );
+});
+
 const BESIDE_A_RELEASE: Collected = {
   ...runOf([[100, 0, 400, 0, 600, 900, 80, 800]], [], standardRows('tpcc-12')),
   builds: [{ name: 'old', version: '0.5.0', module: '', directory: '' }],

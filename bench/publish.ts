@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { median } from './load/figures.ts';
+import { median, rateOf } from './load/figures.ts';
 import { SILENT_PROBES, WRITERS, writerName } from './probes/silent-failures.ts';
 import { type Collected, machineName } from './save.ts';
 import { POSTGRES } from './servers/postgres-cluster.ts';
@@ -227,13 +227,25 @@ const HEADLINE: readonly (readonly [string, string])[] = [
   ['tpcc-remote', 'the same through `connect()`'],
 ];
 
+/** Returns whether a contestant is ahead of PostgreSQL in the median, but not in all rounds. */
+function leadsWithinNoise(outcome: Outcome, name: string): boolean {
+  const rates = (who: string): number[] =>
+    resultOf(outcome, who)?.runs.map(({ figures }) => rateOf(figures)) ?? [];
+  const leads = rateIn(outcome, name) > rateIn(outcome, POSTGRES);
+  return leads && Math.min(...rates(name)) <= Math.max(...rates(POSTGRES));
+}
+
 /** Returns the rates of a run's typical rows, and of its row in which Quorate is furthest behind PostgreSQL. */
 export function headline({ outcomes }: Collected): string {
   const ratio = (outcome: Outcome): number => rateIn(outcome, QUORATE) / rateIn(outcome, POSTGRES);
   const worst = outcomes.reduce((a, b) => (ratio(b) < ratio(a) ? b : a));
   const line = (outcome: Outcome, title: string): string[] => [
     outcome === worst ? `${title} (worst row)` : title,
-    ...[POSTGRES, QUORATE, CONCURRENT].map((name) => compared(outcome, name, rounded)),
+    ...[POSTGRES, QUORATE, CONCURRENT].map((name) =>
+      leadsWithinNoise(outcome, name)
+        ? `${rounded(rateIn(outcome, name))} (within noise)`
+        : compared(outcome, name, rounded),
+    ),
   ];
   const lines = HEADLINE.flatMap(([id, title]) =>
     outcomes.filter(({ row }) => row.id === id).map((outcome) => line(outcome, title)),
