@@ -31,6 +31,8 @@ import { type SnapshotFileWriter, SnapshotStore } from './writing/snapshot-store
 
 /** The commit index is saved to disk once this many periodic checks (`saveCommitIfIdle`) in a row find it unchanged. */
 const IDLE_CALLS = 3;
+/** Appends wait while segments are removed, so a long log goes in steps of this many. */
+const SEGMENTS_PER_REMOVAL = 4;
 
 export interface LogStatistics extends Readonly<DiskCounters> {
   /** Total size of snapshots and segments. Open segments count with their preallocated size. */
@@ -149,7 +151,13 @@ export class DurableLog {
     const { stored, newest } = this.#snapshots;
     const writer = this.#snapshotWriter;
     const isUnfinished = writer !== undefined && writer.snapshot.file.name !== newest?.file.name;
+    let coveredBytes = 0;
+    for (const { last, sizeBytes } of closed) {
+      if (last >= (newest?.index ?? 0)) break;
+      coveredBytes += sizeBytes;
+    }
     return {
+      coveredBytes,
       logBytes: totalBytes(closed) + openBytes + totalBytes(stored.map(({ file }) => file)),
       snapshotBytes: newest?.file.sizeBytes ?? 0,
       unfinishedBytes: isUnfinished ? writer.sizeBytes : 0,
@@ -280,6 +288,20 @@ export class DurableLog {
     this.#queue.checkUsable();
     if (!(await this.#snapshots.verifyNewest())) return false;
     return await this.#queue.maintain(() => this.#removeSuperseded(upTo));
+  }
+
+  /** Whether a whole segment ends at or before `index`. */
+  hasSegmentUpTo(index: number): boolean {
+    return (this.#segments.closed[0]?.last ?? Number.POSITIVE_INFINITY) <= index;
+  }
+
+  /** Removes the segments that end at or before `index`, which the newest snapshot must cover. */
+  async removeSegmentsUpTo(index: number): Promise<void> {
+    assert(index <= (this.snapshot?.index ?? 0), 'only a snapshot can replace log segments');
+    while (this.hasSegmentUpTo(index)) {
+      const step = this.#segments.closed[SEGMENTS_PER_REMOVAL - 1]?.last ?? index;
+      await this.#queue.maintain(() => this.#segments.removeUpTo(Math.min(step, index)));
+    }
   }
 
   /**

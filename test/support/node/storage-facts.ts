@@ -17,6 +17,7 @@ export function storageFacts(
     files: {
       logBytes: (snapshotMiB + 24) * MIB + backlog.logBytes,
       snapshotBytes: snapshotMiB * MIB,
+      coveredBytes: 0,
       unappliedBytes: 0,
       unfinishedBytes: 0,
       pageFileBytes: dataBytes,
@@ -24,6 +25,7 @@ export function storageFacts(
       tableBytes: dataBytes / 512,
       segmentBytes: 8 * MIB,
     },
+    missedLogBytes: 0,
     capacityBytes: Number.POSITIVE_INFINITY,
     dataBytes,
     snapshotDataBytes: dataBytes,

@@ -4,6 +4,8 @@ export interface DirectoryUsage {
   readonly logBytes: number;
   /** The newest snapshot's part of that. */
   readonly snapshotBytes: number;
+  /** The segments that end before the newest snapshot. */
+  readonly coveredBytes: number;
   /** The closed segments after the one that is being applied. */
   readonly unappliedBytes: number;
   /** The snapshot that is being written. */

@@ -30,7 +30,10 @@ export interface Backlog {
 
 export interface StorageFacts {
   readonly thresholds: SnapshotThresholds;
+  /** Without the missed log, which is removed before anything else needs its space. */
   readonly files: DirectoryUsage;
+  /** Size of the log before the usual tail, which is kept for members that have missed it (N11). */
+  readonly missedLogBytes: number;
   /** Size of the node's files plus the free space of its disk; Infinity = not measured. */
   readonly capacityBytes: number;
   readonly dataBytes: number;
@@ -169,6 +172,23 @@ export function trailingBytes(facts: StorageFacts): number {
   const share = shareBytes(facts);
   const beyondBudget = facts.capacityBytes - budgetBytes(facts);
   return Math.min(facts.thresholds.trailingBytes, share, share / 2 + beyondBudget);
+}
+
+/** Only a node that has measured its disk knows whether it has space for a longer log. */
+export function keepsMissedLog({
+  thresholds,
+  capacityBytes,
+}: Pick<StorageFacts, 'thresholds' | 'capacityBytes'>): boolean {
+  return thresholds.missedEntries > 0 && Number.isFinite(capacityBytes);
+}
+
+/**
+ * Most log that stays before a snapshot for members that have missed it: half of what the disk has beyond the budget.
+ * The other half is for large transactions and other programs, which may take it before the next measurement.
+ */
+export function missedLogBytesMax(facts: StorageFacts): number {
+  if (!keepsMissedLog(facts)) return 0;
+  return Math.min(facts.capacityBytes - budgetBytes(facts), diskSpareBytes(facts)) / 2;
 }
 
 /** Whether the current snapshot is small enough to stay beside its successor. */

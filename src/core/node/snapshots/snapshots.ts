@@ -11,7 +11,8 @@ import type { SnapshotReceiver } from '../peers/incoming-streams.ts';
 import type { PeerNotice } from '../peers/notices.ts';
 import type { SendingNode } from '../peers/transport.ts';
 import { Checkpointer } from './checkpointer.ts';
-import { type CuttingNode, reportFailure } from './cut-task.ts';
+import { reportFailure } from './cut-task.ts';
+import { type KeepingNode, MissedLog } from './missed-log.ts';
 import { fitsTwice, keepsPreviousSnapshot, spareBytes } from './policy.ts';
 import { SnapshotRestore } from './restore.ts';
 import { Scrubber } from './scrubber.ts';
@@ -24,7 +25,7 @@ const LAST_CHECKPOINT_MS = 2_000;
 const SHORTENING_MS = 10_000;
 
 type Content = Uint8Array<ArrayBuffer>;
-type SnapshotNode = CuttingNode &
+type SnapshotNode = KeepingNode &
   SendingNode & {
     readonly fullDisk: { lackedSpace(retryMs: number): void };
     readonly mismatch: { found(index: number): void; store(): Promise<void> };
@@ -42,6 +43,7 @@ export class Snapshots {
   readonly #node: SnapshotNode;
   readonly #taker: SnapshotTaker;
   readonly #checkpointer: Checkpointer;
+  readonly #missedLog: MissedLog;
   readonly scrubber: Scrubber;
   /**
    * Last log index at startup. No snapshot is taken until this entry is applied, because an earlier snapshot would be
@@ -58,8 +60,10 @@ export class Snapshots {
   constructor(node: SnapshotNode) {
     this.#node = node;
     this.#recovered = node.raft.log.lastIndex;
+    this.#missedLog = new MissedLog(node);
     this.#taker = new SnapshotTaker(node, {
       archivedTo: () => this.scrubber.archivedTo(),
+      missedEntries: (index, facts) => this.#missedLog.entriesBefore(index, facts),
       isSending: () => node.raft.isSendingSnapshot,
       shrunk: () => this.#checkpointer.shorten(),
     });
@@ -75,7 +79,10 @@ export class Snapshots {
 
   check(): void {
     const facts = this.#node.storage.facts();
-    if (this.#node.localData.applied.index >= this.#recovered) this.#taker.check(facts);
+    if (this.#node.localData.applied.index >= this.#recovered) {
+      this.#missedLog.check(facts);
+      this.#taker.check(facts);
+    }
     this.#checkpointer.check(facts);
     this.#node.throttle.update(facts);
     if (this.#sending.size > 0 && spareBytes(facts) < 0) this.#abortOutdated();
@@ -105,9 +112,9 @@ export class Snapshots {
     this.#taker.restored(bytes, logBytes);
   }
 
-  /** Called when the disk is full. Frees space by compacting the log with a snapshot. */
+  /** Called when the disk is full. Frees space by removing the missed log, or else by compacting the log with a snapshot. */
   freeDiskSpace(): void {
-    this.#taker.freeDiskSpace();
+    if (!this.#missedLog.drop()) this.#taker.freeDiskSpace();
   }
 
   /**

@@ -2,7 +2,7 @@ import { PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
 import type { UsageReport } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
 import { type SnapshotThresholds, snapshotThresholds } from '../options.ts';
-import type { Backlog, StorageFacts } from './policy.ts';
+import { type Backlog, keepsMissedLog, type StorageFacts } from './policy.ts';
 
 const NOTHING: Backlog = { entries: 0, logBytes: 0, changedBytes: 0, dirtyBytes: 0 };
 
@@ -31,7 +31,7 @@ export class StorageMeter {
 
   constructor(node: MeteredNode) {
     this.#node = node;
-    this.thresholds = { ...snapshotThresholds(node.limits), ...node.options.snapshot };
+    this.thresholds = snapshotThresholds(node.limits, node.options.snapshot);
   }
 
   report(usage: UsageReport): void {
@@ -60,9 +60,14 @@ export class StorageMeter {
   }
 
   facts(): StorageFacts {
+    const files = this.#node.log.usage();
+    const missedLogBytes = keepsMissedLog(this)
+      ? Math.max(0, files.coveredBytes - this.thresholds.trailingBytes)
+      : 0;
     return {
       thresholds: this.thresholds,
-      files: this.#node.log.usage(),
+      files: { ...files, logBytes: files.logBytes - missedLogBytes },
+      missedLogBytes,
       capacityBytes: this.capacityBytes,
       dataBytes: this.usage.dataPages * PAGE_SIZE_BYTES,
       snapshotDataBytes: this.#snapshotDataBytes,

@@ -97,6 +97,7 @@ async function ahead(thresholds: Partial<SnapshotThresholds> = {}) {
     fatal: (error: unknown) => failures.push(error),
   };
   const taker = new SnapshotTaker(withMeter(node), {
+    missedEntries: () => 0,
     archivedTo: () => Number.POSITIVE_INFINITY,
     isSending: () => false,
     shrunk: () => undefined,

@@ -34,6 +34,8 @@ interface Retention {
 interface TakerNeighbours {
   /** Returns the last entry that the archiver of backups has; Infinity = none is reading this node's log. */
   archivedTo(): number;
+  /** Returns how many entries up to `index` are worth keeping for members that have missed them. */
+  missedEntries(index: LogIndex, facts: StorageFacts): number;
   /** Whether a follower is receiving or loading a snapshot. */
   isSending(): boolean;
   /** Called when a snapshot was taken of data that has shrunk. */
@@ -171,7 +173,11 @@ export class SnapshotTaker extends CutTask {
       }
       await this.#durable(index);
       const bytes = snapshotContentBytes(cut.databases);
-      const trailing = this.#trailing(index, facts, isForShrinking);
+      const isForSpace = isForShrinking || isFreeingSpace;
+      const trailing = Math.max(
+        this.#trailing(index, facts, isForShrinking),
+        isForSpace ? 0 : this.#neighbours.missedEntries(index, facts),
+      );
       const keepsPrevious = keepsPreviousSnapshot(facts);
       await this.#write(cut, snapshot, bytes, { trailing, keepsPrevious });
       this.#lastIndex = index;
@@ -266,7 +272,7 @@ export class SnapshotTaker extends CutTask {
     await writer.finish();
   }
 
-  /** Returns how many entries to keep before a snapshot at `index`. */
+  /** Returns the usual tail: how many entries to keep before a snapshot at `index` for followers that lag. */
   #trailing(index: LogIndex, facts: StorageFacts, isForShrinking: boolean): number {
     const { thresholds, sinceSnapshot } = facts;
     const bytes = trailingBytes(facts);
