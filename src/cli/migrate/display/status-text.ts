@@ -12,6 +12,9 @@ import { formatTable } from '../../tables/format-table.ts';
 import { boardOf } from './board.ts';
 import { lastContactText, timeText } from './wait.ts';
 
+/** Scheduled jobs that exit without closing could otherwise fill the screen. */
+const SILENT_CLIENTS_SHOWN = 5;
+
 /**
  * Formats the state of one namespace as text: a line per running instance, the pending migrations, and
  * for each waiting migration the copies that block it and the command that would unblock it.
@@ -62,13 +65,18 @@ export function statusText(
 }
 
 function instanceTable(instances: readonly ParticipantStatus[]): string {
-  const rows = instances.map((each) => [
-    participantName(each),
-    each.release,
-    lastContactText(each),
-    stateText(each),
-  ]);
-  return formatTable(['instance', 'release', 'last contact', 'state'], rows, { mode: 'table' });
+  const isLost = (each: ParticipantStatus): boolean =>
+    each.kind === 'client' && each.state === 'active' && isSilent(each);
+  const newestFirst = instances.filter(isLost).sort((a, b) => b.sinceMs - a.sinceMs);
+  const hidden = new Set(newestFirst.slice(SILENT_CLIENTS_SHOWN));
+  const rows = instances
+    .filter((each) => !hidden.has(each))
+    .map((each) => [participantName(each), each.release, lastContactText(each), stateText(each)]);
+  const table = formatTable(['instance', 'release', 'last contact', 'state'], rows, {
+    mode: 'table',
+  });
+  if (hidden.size === 0) return table;
+  return `${table}\nand ${hidden.size} more that are not responding, and may have exited without closing; --json lists them`;
 }
 
 /** Describes what an instance is doing or waiting for, as far as that is known. */

@@ -168,6 +168,16 @@ test('the status has a line for each copy: its version, when it was last heard, 
   ]);
 });
 
+test('the status lists only the newest clients that are not responding, and counts the others', () => {
+  const job = (sinceMs: number) => ({ ...OLD, id: `job${sinceMs}`, kind: 'client', sinceMs });
+  const exited = Array.from({ length: 900 }, (_, i) => ({ ...job(i), silentMs: 20_000 }));
+  const participants = [...exited, { ...OLD, silentMs: 20_000 }, job(-1)];
+  const text = statusText({ ...STATUS, participants }, [], TARGET);
+  expect(text.match(/job-?\d+/g)?.join(' ')).toBe('job-1 job895 job896 job897 job898 job899');
+  expect(text.match(/│ not responding/g)).toHaveLength(6);
+  expect(text).toContain('and 895 more that are not responding');
+});
+
 test('events as lines and as JSON', () => {
   const error = new QuorateError('MIGRATION_FAILED', 'no such table: b');
   const about = { namespace: 'app', name: '0002_x' };

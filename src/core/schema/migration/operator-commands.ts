@@ -106,7 +106,7 @@ function refuseUnknown(store: SchemaStore, name: string): void {
 
 function setIncluded(store: SchemaStore, id: string, included: boolean): void {
   const { sql, namespace } = store;
-  if (!store.participants().some((each) => each.id === id)) {
+  if (store.participant(id) === undefined) {
     const why = `no instance ${JSON.stringify(id)} is registered in namespace '${namespace}': to list the instances, run quorate migrate status`;
     throw new QuorateError('PARTICIPANT_NOT_FOUND', why);
   }

@@ -67,10 +67,32 @@ describe('tables of participants stay small', () => {
     expect(memberIdsOf(cluster)).toBe('1 lives new');
   });
 
+  it('of the clients that have exited without closing, only the last of each release stays', () => {
+    const cluster = new SchemaCluster();
+    cluster.enter(client('lives'), OLD);
+    for (const [id, release] of [
+      ['a', OLD],
+      ['b', NEW],
+      ['c', OLD],
+      ['d', NEW],
+    ] as const) {
+      cluster.enter(client(id), release);
+      cluster.world.clock.advance(1000);
+    }
+    expect(memberIdsOf(cluster)).toBe('a b c d lives');
+    cluster.world.clock.advance(61_000);
+    cluster.enter(client('lives'), OLD);
+    cluster.enter(client('new'), NEW);
+    expect(memberIdsOf(cluster)).toBe('c d lives new');
+    // This one was only frozen.
+    cluster.enter(client('a'), OLD);
+    expect(memberIdsOf(cluster)).toBe('a c d lives new');
+  });
+
   it('above the limit the silent ones are forgotten, longest first', () => {
     const cluster = new SchemaCluster({ limits: { schemaClients: 3 } });
     for (const id of ['c', 'b', 'a']) {
-      cluster.enter(client(id), OLD);
+      cluster.enter(client(id), id === 'c' ? NEW : OLD);
       cluster.world.clock.advance(1000);
     }
     cluster.world.clock.advance(120_000);

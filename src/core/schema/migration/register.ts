@@ -1,4 +1,4 @@
-import { QuorateError } from '../../../common/base/index.ts';
+import { LIMITS, QuorateError } from '../../../common/base/index.ts';
 import {
   canonicalText,
   declarationOf,
@@ -23,7 +23,7 @@ import { SchemaStore } from './store.ts';
 
 type Register = SchemaRequest<'register'>;
 
-/** The record of which migrations a client or former member knows is deleted after it has been silent this long. */
+/** The registration of a former member, or of a release's last client that did not close, is deleted after this time. */
 const SILENCE_MS = 7 * 24 * 3600 * 1000;
 /** Maximum number of migration lists (manifests) kept although no instance uses them. Older code may come back. */
 const UNUSED_MAX = 100;
@@ -140,7 +140,7 @@ function storeParticipant(
     putRow(sql, 'manifest', { digest: program.digest, ns: namespace, body });
   }
   const store = new SchemaStore(sql, namespace);
-  const known = store.participants().find((each) => each.id === id);
+  const known = store.participant(id);
   // An operator can tell migrations not to wait for an instance. That holds until its code changes or it is revoked.
   const sameCode = known?.manifest === program.digest;
   const state = known?.state === 'excluded' && sameCode ? 'excluded' : 'active';
@@ -177,16 +177,23 @@ export function pruneRegistrations(
   nowMs: number,
   clientsMax: number,
 ): void {
-  const rows = sql.rows`select id, ns, kind, seen_ms, state = 'excluded' from __quorate_schema_member
-    order by 5, seen_ms, id`;
-  let excess = rows.length - clientsMax;
-  for (const [id, namespace, kind, seen, excluded] of rows) {
+  let excess = sql.count('select count(*) from __quorate_schema_member') - clientsMax;
+  // `seen_ms` is when the row last changed, which may be long ago for a live client. But a newer row is not gone.
+  const gone = sql.rows`select id, ns, kind, seen_ms, state = 'excluded', manifest
+    from __quorate_schema_member where ${Number(excess > 0)} or seen_ms <= ${nowMs - LIMITS.schemaLeaseMs}
+    order by 5, seen_ms, id`.filter(([id, , kind]) => {
     const who = { id: text(id), kind: kind === 'node' ? kind : 'client', state: 'active' } as const;
-    const gone = !isExpected(who, presence);
-    // `seen_ms` is when the row last changed, which may be long ago for a live client, so `gone` is checked too. Keep
-    // instances that an operator told migrations not to wait for, so that this still holds if they come back.
-    const isKept = Number(excluded) === 1 || nowMs - Number(seen) < SILENCE_MS;
-    if (!gone || (isKept && excess <= 0)) continue;
+    return !isExpected(who, presence);
+  });
+  const lastOfRelease = new Map(
+    gone.filter((row) => Number(row[4]) === 0).map(([id, , , , , manifest]) => [manifest, id]),
+  );
+  for (const [id, namespace, kind, seen, excluded, manifest] of gone) {
+    // One client is enough to show that its release may come back.
+    const isNeeded = kind === 'node' || lastOfRelease.get(manifest) === id;
+    // Keep instances that an operator told migrations not to wait for, so that this still holds if they come back.
+    const isKept = Number(excluded) === 1 || (isNeeded && nowMs - Number(seen) < SILENCE_MS);
+    if (isKept && excess <= 0) continue;
     sql.rows('delete from __quorate_schema_member where id = ?1 and ns = ?2', id, namespace);
     excess--;
   }

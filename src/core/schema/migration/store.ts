@@ -159,6 +159,17 @@ export class SchemaStore implements History {
     return this.sql.rows(query, this.namespace).map(participantOf);
   }
 
+  participant(id: string): Participant | undefined {
+    const query = `select ${PARTICIPANT} from __quorate_schema_member where id = ?1 and ns = ?2`;
+    return this.sql.rows(query, id, this.namespace).map(participantOf).at(0);
+  }
+
+  /** Returns the participants that are nodes. Clients can be thousands. */
+  nodes(): Participant[] {
+    const query = `select ${PARTICIPANT} from __quorate_schema_member where ns = ?1 and kind = 'node' order by id`;
+    return this.sql.rows(query, this.namespace).map(participantOf);
+  }
+
   control(key: string): string | undefined {
     const row = this.sql
       .first`select value from __quorate_schema_control where ns = ${this.namespace} and key = ${key}`;
