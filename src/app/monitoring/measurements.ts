@@ -117,6 +117,8 @@ export class Measurements {
     const { concurrent } = report.requests;
     const open = concurrent.open + (this.#own?.openDrafts ?? 0);
     const heapBytes = getHeapStatistics().used_heap_size;
+    const statements = this.#own?.statements.list(report.slowStatements) ?? report.slowStatements;
+    const names = new Set(report.databases.map(({ name }) => name));
     return {
       ...report,
       startedAt: this.profile.startedAt,
@@ -130,7 +132,7 @@ export class Measurements {
       logged: this.#events.counts,
       droppedLogMessages: this.#droppedLogMessages,
       requests: { ...report.requests, reads, concurrent: { ...concurrent, open } },
-      slowStatements: this.#own?.statements.list(report.slowStatements) ?? report.slowStatements,
+      slowStatements: statements.filter(({ database }) => names.has(database)),
       memory: { residentBytes: residentBytes(), heapBytes, ...report.memory },
     };
   }

@@ -26,6 +26,25 @@ afterEach(() => {
   cluster = new Cluster();
 });
 
+test('a name that the leader has forgotten after a deletion gets a new database, under the same leader', async () => {
+  cluster.sql = true;
+  await cluster.three();
+  const run = async (sql: string) => {
+    const parameters = { kind: 'positional', values: [] } as const;
+    const work = { action: 'script', sql, parameters, rows: 'drop' } as const;
+    expect((await cluster.execute(1n, sql, { work })).result.kind).toBe('done');
+  };
+  const { term } = cluster.node(1n).status();
+  for (const round of [1, 2, 3]) {
+    await run(`create table t (x); insert into t values ('round ${round}')`);
+    expect((await cluster.execute(3n, 'select x from t')).rows).toContain(`round ${round}`);
+    await run('begin immediate; pragma delete_database; commit');
+    await cluster.run(11_000);
+    await cluster.execute(1n, 'create table if not exists t (x)', { database: 'other' });
+  }
+  expect(cluster.node(1n).status().term).toBe(term);
+});
+
 describe('with SQLite', () => {
   /** Values of all rows. */
   async function query(id: NodeId, sql: string, options: Partial<NodeRequest> = {}) {

@@ -245,14 +245,8 @@ export class ClusterState {
 
   /** Applies the command that deletes a database (S11). Its name disappears, and a later command creates it again. */
   #remove(database: MachineDatabase): void {
-    const { engine, databases, directory } = this.#state;
-    const { name, store } = database;
-    engine.closeAll(store);
-    database.forgetConnections();
-    databases.delete(name);
-    directory.remove(name);
-    this.#state.retire(store);
-    this.#databaseChanges.set(name, false);
+    this.#state.remove(database);
+    this.#databaseChanges.set(database.name, false);
   }
 
   advance({ index, barrier }: DecisionOf<'advance'>): void {

@@ -191,3 +191,49 @@ describe('PRAGMA delete_database', () => {
     expect(reader.code(reader.statement('select * from t'))).toBe('SQLITE_ERROR');
   });
 });
+
+describe('a database that does not exist', () => {
+  /** Lets the machine search for empty databases, and returns the names that it still has. */
+  function namesAfterSearch(world: World): string[] {
+    for (let i = 0; i < 2; i++) {
+      world.clock.advance(10_000);
+      world.send({ kind: 'statistics', id: 1 });
+    }
+    return [...world.machine.databases.keys()];
+  }
+
+  it('is in no statistics, and leaves the memory, whether it was deleted or its name was mistyped', () => {
+    const world = ready();
+    deleteDatabase(world);
+    world.settle();
+    world.statement('insert into t values (1)', [], { database: 'mistyped' });
+    expect(world.machine.statistics().databases).toEqual([]);
+    expect(namesAfterSearch(world)).toEqual([]);
+    expect(world.machine.directory.find('mistyped')).toBeUndefined();
+  });
+
+  it('stays while a transaction uses it, and while its first write is not committed', () => {
+    const world = new World();
+    world.lead();
+    world.run('begin', [], A);
+    world.run('select * from sqlite_schema', [], A);
+    expect(namesAfterSearch(world)).toHaveLength(1);
+    world.run('create table t(x)', [], A);
+    world.run('commit', [], A);
+    expect(namesAfterSearch(world)).toHaveLength(1);
+    world.settle();
+    expect(namesAfterSearch(world)).toHaveLength(1);
+    expect(world.machine.createdEmpty.size).toBe(0);
+  });
+
+  it('stays while a reader has it pinned', () => {
+    const world = ready();
+    deleteDatabase(world);
+    world.settle();
+    const [{ store }] = world.machine.databases.values();
+    const pin = store.pinPublished();
+    expect(namesAfterSearch(world)).toHaveLength(1);
+    store.release(pin);
+    expect(namesAfterSearch(world)).toEqual([]);
+  });
+});

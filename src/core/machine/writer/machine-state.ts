@@ -29,6 +29,8 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
   readonly directory: StoreDirectory;
   readonly port: Pick<Port<FromMachine, ToMachine>, 'post'>;
   readonly databases = new Map<string, MachineDatabase>();
+  /** Databases that were created without pages, and may still have none (see `EmptyDatabases`). */
+  readonly createdEmpty = new Set<MachineDatabase>();
   /** Databases with connections that stay open, the most recently used last. */
   readonly #connected = new Set<MachineDatabase>();
   /** Databases that may have changes not yet in a log entry. Saves the sealer from scanning all databases. */
@@ -112,7 +114,22 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
   /** Returns the database with this name, and creates it if it does not exist. */
   database(name: string): MachineDatabase {
     const known = this.databases.get(name);
-    return known ?? this.install(name, new PageStore(this.arena, this.#retiredChange));
+    if (known !== undefined) return known;
+    const created = this.install(name, new PageStore(this.arena, this.#retiredChange));
+    this.createdEmpty.add(created);
+    return created;
+  }
+
+  /** Removes a database, so that its name is unknown again. */
+  remove(database: MachineDatabase): void {
+    const { name, store } = database;
+    this.engine.closeAll(store);
+    database.forgetConnections();
+    this.databases.delete(name);
+    this.#connected.delete(database);
+    this.createdEmpty.delete(database);
+    this.directory.remove(name);
+    this.retire(store);
   }
 
   /** Creates the database `name` from a page store, replacing any earlier database of that name. */

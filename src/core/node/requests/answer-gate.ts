@@ -107,6 +107,16 @@ export class Gate {
     }
   }
 
+  /** Called when the SQL thread has removed a database, all of whose page changes are committed. */
+  forgetDatabase(database: string): void {
+    // The numbers of its seals will be used again, so no answer that names one may stay. These requests are retried.
+    const isAbout = ({ observed }: SqlAnswer): boolean =>
+      observed.kind === 'speculative' && observed.database === database;
+    for (const held of [...this.#unproven]) if (held.answers.some(isAbout)) this.refuse(held);
+    this.#waiting.delete(database);
+    this.#seals.forget(database);
+  }
+
   /** The commit of an entry that was appended after a request arrived is a proof too. */
   proofByCommit(held: GatedRequest): Proof | undefined {
     const committed = this.#committed;

@@ -118,6 +118,13 @@ export class SealTracker {
     return seal;
   }
 
+  /** Forgets a database, so that its next seal has the number 1. */
+  forget(database: string): void {
+    const seals = this.#current?.databases.get(database);
+    assert(seals?.published === seals?.accepted, 'a database with uncommitted changes was removed');
+    this.#current?.databases.delete(database);
+  }
+
   /** Ends this period as leader, and asks the `OutcomeTracker` whether each uncommitted write commits after all. */
   end(): void {
     const current = this.#current;

@@ -33,7 +33,8 @@ interface Release {
   readonly name: string;
   readonly declaration: string;
   readonly statements: RecentStatements<Use>;
-  readonly origins: Origin[];
+  /** Undefined = the database is gone, and a new origin may take the position. */
+  readonly origins: (Origin | undefined)[];
   /** The token that has first reported it. See `Rights.tenant`. */
   readonly tenant: string;
   reportedAt: number;
@@ -152,6 +153,19 @@ export class ReportedStatements {
     if (reporters?.size === 0) this.#reporters.delete(database);
   }
 
+  /** Drops the name of a database that does not exist. The statements stay, since other databases may share them. */
+  forget(database: string): void {
+    this.#reporters.delete(database);
+    this.#droppedAt.delete(database);
+    for (const { origins, statements } of this.#releases.values()) {
+      for (const [index, origin] of origins.entries()) {
+        if (origin?.database !== database) continue;
+        origins[index] = undefined;
+        for (const [, use] of statements.entries()) use.origins &= ~(1n << BigInt(index));
+      }
+    }
+  }
+
   /** Whether the leader lacks the statements of an instance, which may still report them. */
   isAwaited(database: string, id: string): boolean {
     if (this.#reporters.get(database)?.has(id) === true) return false;
@@ -178,7 +192,7 @@ export class ReportedStatements {
       if (release === undefined) return [];
       const { name, declaration, statements } = release;
       const shown = release.origins.reduce(
-        (bits, origin, i) => (mayShow(origin) ? bits | (1n << BigInt(i)) : bits),
+        (bits, origin, i) => (origin && mayShow(origin) ? bits | (1n << BigInt(i)) : bits),
         0n,
       );
       return Array.from(statements.entries(), ([sql, { by, at, origins }]) => {
@@ -194,6 +208,12 @@ export class ReportedStatements {
 
 /** Returns the index of an origin, which is added if it is new. */
 function indexIn({ origins }: Release, { database, pattern }: Origin): number {
-  const index = origins.findIndex((each) => each.database === database && each.pattern === pattern);
-  return index >= 0 ? index : origins.push({ database, pattern }) - 1;
+  const known = origins.findIndex(
+    (each) => each?.database === database && each.pattern === pattern,
+  );
+  if (known >= 0) return known;
+  const free = origins.indexOf(undefined);
+  const index = free >= 0 ? free : origins.length;
+  origins[index] = { database, pattern };
+  return index;
 }

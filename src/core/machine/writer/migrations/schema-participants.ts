@@ -187,6 +187,12 @@ export class SchemaParticipants {
     return this.#silentMs(id) > LIMITS.schemaLeaseMs;
   }
 
+  forget(database: string): void {
+    for (const names of this.#databases.values()) names.delete(database);
+    this.#templates.delete(database);
+    this.statements.forget(database);
+  }
+
   leave(database: string, id: string): void {
     this.statements.leave(database, id);
     this.setTemplate(database, id, undefined);
