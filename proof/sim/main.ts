@@ -54,8 +54,10 @@ class Main {
 
   #job(number: number): SeedJob {
     const { first, hours, profiles, reduction, twice, released } = this.#settings;
-    const profile = profiles[number % profiles.length];
-    return { seed: first + number, hours, profile, reduction, twice, released };
+    const seed = first + number;
+    // The seed alone decides, so that it has the same profile when it runs by itself.
+    const profile = profiles[seed % profiles.length];
+    return { seed, hours, profile, reduction, twice, released };
   }
 
   /**

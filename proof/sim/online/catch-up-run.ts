@@ -1,4 +1,5 @@
 import type { Database, Schema, SchemaEvent } from '../../../src/client/index.ts';
+import { ABANDONED_MS } from '../../../src/core/schema/index.ts';
 import {
   batchMigration,
   defineMigrations,
@@ -14,6 +15,9 @@ import { pick } from './plan.ts';
 
 /** The writers are slower than the largest batches, so the migration must end. This is several times what it needs. */
 const BATCHES_MAX = 600;
+/** Writers pause once link faults have held the instance up for this long. Otherwise its work would have no bound. */
+const HELD_UP_MS = 2_000;
+const DEPLOYED = 'instance-2';
 const FIRST_ROWS = 1_000;
 /** The deployment begins when the writers are under way. */
 const FIRST_WRITES = 6;
@@ -61,7 +65,9 @@ export class CatchUpRun {
   /** Number of transactions whose outcome is unknown. */
   #doubtful = 0;
   #batches = 0;
+  #batchesMax = BATCHES_MAX;
   #done = 0;
+  #lastBatchAt = Number.POSITIVE_INFINITY;
 
   constructor(world: World) {
     const random = world.stream('catch-up plan');
@@ -83,6 +89,7 @@ export class CatchUpRun {
 
   async deploy(): Promise<void> {
     while (this.acknowledged < FIRST_WRITES) await this.#world.sleep(PERIOD_MS);
+    this.#lastBatchAt = this.#world.scheduler.now();
     if (this.#hasSlowLeader) void this.#slowDownLeader();
     await this.#withRelease([TABLE, this.#migration], (schema) => schema.ready());
     this.isOver = true;
@@ -90,7 +97,7 @@ export class CatchUpRun {
   }
 
   async step(actor: Actor): Promise<void> {
-    if (this.isOver) return await actor.pause(PERIOD_MS);
+    if (this.isOver || this.#isHeldUp(HELD_UP_MS)) return await actor.pause(PERIOD_MS);
     let isCommitting = false;
     try {
       const transaction = await actor.database.transaction('write', { timeoutMs: CALL_MS });
@@ -129,13 +136,26 @@ export class CatchUpRun {
     const { name, done } = event;
     const world = this.#world;
     world.note(JSON.stringify(event), 'instance');
-    if (++this.#batches > BATCHES_MAX)
-      world.fail(new Violation('ML5', `${name} has not ended after ${BATCHES_MAX} batches`));
+    // The leader removes a copy that nobody has continued for so long, and the migration begins again.
+    if (this.#isHeldUp(ABANDONED_MS)) {
+      this.#batchesMax = this.#batches + BATCHES_MAX;
+      this.#done = 0;
+    }
+    this.#lastBatchAt = world.scheduler.now();
+    if (++this.#batches > this.#batchesMax)
+      world.fail(new Violation('ML5', `${name} has not ended after ${this.#batchesMax} batches`));
     if (done < this.#done && this.#migration.step === 'sql')
       world.fail(
         new Violation('ML5', `the progress of ${name} fell from ${this.#done} to ${done}`),
       );
     this.#done = done;
+  }
+
+  /** Whether the instance has done no batch for `ms`, and its links have had a fault in that time. */
+  #isHeldUp(ms: number): boolean {
+    const { scheduler, relayFaults } = this.#world;
+    const since = this.#lastBatchAt;
+    return scheduler.now() - since >= ms && relayFaults.hasStruck(DEPLOYED, since);
   }
 
   async #slowDownLeader(): Promise<void> {

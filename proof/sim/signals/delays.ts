@@ -3,7 +3,7 @@ import type { Delay } from '../profile/trial.ts';
 import { expectQuorateError } from '../workloads/index.ts';
 import type { Deployment } from './deployment.ts';
 import { NOTICE_MS } from './oracle.ts';
-import { WRITE } from './probes.ts';
+import { probeMs, WRITE } from './probes.ts';
 
 /** Begins a delay. Those of disks last until the repair, and the others end before `NOTICE_MS`. */
 export function beginDelay(deployment: Deployment, delay: Delay): void {
@@ -14,6 +14,7 @@ export function beginDelay(deployment: Deployment, delay: Delay): void {
   switch (delay) {
     case 'slow-disk': {
       const longestMs = pick(100, 300, 1000);
+      deployment.probeMs = probeMs(longestMs);
       for (const { address, disk } of pick(processes, [leader], [pick(...processes)])) {
         world.say(`fault: ${delay} ${address}, up to ${longestMs} ms for each call`);
         disk.slowDown(longestMs / world.profile.diskLatencyMs.max);

@@ -10,7 +10,7 @@ import type { Pick, Trial } from '../profile/trial.ts';
 import type { SimulatedProcess, StartedNode } from '../world/process.ts';
 import type { World } from '../world/world.ts';
 import { Instance } from './instance.ts';
-import { PROBED_DATABASE, PROBED_TABLE, WRITE } from './probes.ts';
+import { PROBED_DATABASE, PROBED_TABLE, probeMs, WRITE } from './probes.ts';
 
 /** A cluster with an application on each node, as an operator sees and handles it. */
 export class Deployment {
@@ -19,6 +19,8 @@ export class Deployment {
   /** An application on another host, whose connections are older than the faults. */
   readonly remote: Database;
   readonly trial: Trial;
+  /** The time within which a read or a write must succeed. A fault that slows disks down raises it. */
+  probeMs = probeMs();
   readonly #instances: Instance[] = [];
   readonly pick: Pick = (...choices) => choices[randomBelow(this.random, choices.length)];
 

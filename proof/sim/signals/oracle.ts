@@ -91,14 +91,14 @@ export class Oracle {
     const probes = [this.#probe({ rule: 'WORKS', text: saying(health) }, health)];
     for (const instance of deployment.instances) {
       const claim = { rule: 'SERVING', text: `/serving passes on ${instance.member.address}` };
-      const read = (): Promise<void> => expectRead(instance.database, claim);
+      const read = (): Promise<void> => expectRead(instance.database, claim, deployment.probeMs);
       if (instance.whyNotServing() === '') probes.push(read());
       else if (deployment.world.profile.relays !== undefined)
         probes.push(instance.isServing().then((serves) => (serves ? read() : undefined)));
     }
     if (deployment.marginOf(intact) >= 0) {
       const claim = { rule: 'MAJORITY', text: 'a majority is intact and connected' };
-      probes.push(expectWrite(deployment.remote, claim));
+      probes.push(expectWrite(deployment.remote, claim, deployment.probeMs));
     }
     await Promise.all(probes);
   }
@@ -141,11 +141,12 @@ export class Oracle {
   }
 
   async #probe(claim: Claim, works: Pick<ClusterHealth, 'reads' | 'writes'>): Promise<void> {
+    const { probeMs } = this.#deployment;
     await this.#deployment.withNewClient((client) => {
       const database = client.database(PROBED_DATABASE);
       return Promise.all([
-        works.reads && expectRead(database, claim),
-        works.writes && expectWrite(database, claim),
+        works.reads && expectRead(database, claim, probeMs),
+        works.writes && expectWrite(database, claim, probeMs),
       ]);
     });
   }

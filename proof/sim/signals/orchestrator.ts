@@ -42,11 +42,14 @@ export async function drainInTurn(deployment: Deployment, outage: Outage): Promi
   else world.say(`${member.address} is not evicted, because ${complaints[0]}`);
 }
 
-async function evict({ world, remote }: Deployment, member: SimulatedProcess): Promise<void> {
+async function evict(
+  { world, remote, probeMs }: Deployment,
+  member: SimulatedProcess,
+): Promise<void> {
   const text = `/available passes on all others, so ${member.address} is evicted`;
   world.say(text);
   member.stop(false);
-  await expectWrite(remote, { rule: 'DRAIN', text });
+  await expectWrite(remote, { rule: 'DRAIN', text }, probeMs);
 }
 
 /** Replaces a machine. The new one joins as `quorate start` does, under a new id. */

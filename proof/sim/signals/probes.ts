@@ -9,7 +9,14 @@ export const PROBED_TABLE = 'CREATE TABLE IF NOT EXISTS probes (id INTEGER PRIMA
 export const WRITE = 'INSERT INTO probes VALUES (0, 0) ON CONFLICT DO UPDATE SET v = v + 1';
 
 /** Enough for an election, but not for the promotion of a stand-by, which would hide a wrong count of voters. */
-const PROBE = { timeoutMs: 8_000 };
+const PROBE_MS = 8_000;
+/** An election and a write make this many disk calls one after another at most, with those of a new segment. */
+const DISK_CALLS = 16;
+
+/** Returns how long a probe may take if each call of a disk takes up to `diskCallMs`. */
+export function probeMs(diskCallMs = 0): number {
+  return PROBE_MS + DISK_CALLS * diskCallMs;
+}
 
 /** Something that the product says or promises, and the rule that is broken if it is untrue. */
 export interface Claim {
@@ -17,16 +24,16 @@ export interface Claim {
   readonly text: string;
 }
 
-export function expectRead(database: Database, claim: Claim): Promise<void> {
+export function expectRead(database: Database, claim: Claim, timeoutMs: number): Promise<void> {
   return expectSuccess(
-    database.query('SELECT v FROM probes WHERE id = 0', [], PROBE),
+    database.query('SELECT v FROM probes WHERE id = 0', [], { timeoutMs }),
     'read',
     claim,
   );
 }
 
-export function expectWrite(database: Database, claim: Claim): Promise<void> {
-  return expectSuccess(database.execute(WRITE, [], PROBE), 'write', claim);
+export function expectWrite(database: Database, claim: Claim, timeoutMs: number): Promise<void> {
+  return expectSuccess(database.execute(WRITE, [], { timeoutMs }), 'write', claim);
 }
 
 /** Writes a value that no replica has had before. */
@@ -42,7 +49,7 @@ export async function expectMarker(
 ): Promise<void> {
   const sql = 'SELECT v FROM probes WHERE id = -1';
   for (const consistency of ['linearizable', 'lease', 'session', 'local'] as const) {
-    const options = { ...PROBE, consistency };
+    const options = { timeoutMs: PROBE_MS, consistency };
     const read = async (): Promise<void> => {
       const single = await database.session().execute(sql, [], options);
       const batch = await database.session().batch([sql], 'read', options);

@@ -29,6 +29,8 @@ export class RelayFaults {
   readonly #world: RelayWorld;
   readonly #random: Random;
   readonly #hosts = new Set<string>();
+  /** When the last fault of each host's links ends. */
+  readonly #faultyUntil = new Map<string, number>();
   #isOn = false;
   /** Number of connections that nodes have opened as relays. */
   connections = 0;
@@ -57,6 +59,11 @@ export class RelayFaults {
     this.#isOn = false;
   }
 
+  /** Whether a link of the host has had a fault at any time since `sinceMs`. */
+  hasStruck(host: string, sinceMs: number): boolean {
+    return (this.#faultyUntil.get(host) ?? Number.NEGATIVE_INFINITY) >= sinceMs;
+  }
+
   #strikeLater(host: string, random: Random): void {
     const { scheduler, profile, network } = this.#world;
     const everyMs = profile.relays?.faultEveryMs ?? Number.POSITIVE_INFINITY;
@@ -66,6 +73,7 @@ export class RelayFaults {
       const cuts = this.#drawCuts(host, random);
       const durationMs = betweenMagnitudes(random, DURATION_MS.least, DURATION_MS.most);
       const mend = cutOrBlackhole(network, random, cuts);
+      this.#faultyUntil.set(host, scheduler.now() + durationMs);
       const links = cuts.map((cut) => cut.join('>')).join(' ');
       this.#world.say(`fault of the links ${links} for ${durationMs.toFixed()} ms`);
       scheduler.after(durationMs, () => {
