@@ -1,5 +1,5 @@
 import type { Database, Schema, SchemaEvent } from '../../../src/client/index.ts';
-import { ABANDONED_MS } from '../../../src/core/schema/index.ts';
+import { ABANDONED_MS } from '../../../src/common/migration-rules/index.ts';
 import {
   batchMigration,
   defineMigrations,

@@ -9,6 +9,8 @@ export const HEARTBEAT_MS = 1_000;
  * Together with an election, this should stay within 5 s.
  */
 export const RECONNECT_MS = 3_600;
+/** The copy of a table in an online migration is removed if no instance has worked on it for this long. */
+export const ABANDONED_MS = 30_000;
 /** Longer requests are not heartbeats, and need not be parsed. */
 const CHARACTERS_MAX = 128;
 

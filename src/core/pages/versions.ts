@@ -35,10 +35,10 @@ export class VersionRecord implements Version {
     this.index = base.index;
   }
 
-  /** Number of memory slots that only this version uses. Slots whose page is in the page file do not count. */
-  get heldSlots(): number {
+  /** Number of memory slots that only these versions use. Slots whose page is in the page file do not count. */
+  static slotsHeldBy(versions: readonly VersionRecord[]): number {
     let count = 0;
-    for (const one of this.held) if (one > 0 && one < STORED) count++;
+    for (const { held } of versions) for (const one of held) if (one > 0 && one < STORED) count++;
     return count;
   }
 }

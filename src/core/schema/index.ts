@@ -29,5 +29,5 @@ export {
 export { SchemaStore } from './migration/store.ts';
 export { undo } from './migration/undo.ts';
 export { onlineTables } from './online/leftovers.ts';
-export { ABANDONED_MS, OnlineMigrations } from './online/online-migrations.ts';
+export { OnlineMigrations } from './online/online-migrations.ts';
 export { whyNotOnline } from './online/plan.ts';

@@ -19,15 +19,7 @@ const REPORT = objectOf({
 const SPACE = objectOf({ space: optional(objectOf({ limitBytes: count, workingBytes: count })) });
 
 // An id is a number, or a string if it is large.
-const FOLLOWERS = objectOf({
-  followers: listOf(objectOf({ id: String, state: text(), match: count })),
-});
-
-/** The last entry that a member has acknowledged to the leader. */
-export interface MemberPosition {
-  readonly id: NodeId | string;
-  readonly match: number;
-}
+const FOLLOWERS = objectOf({ followers: listOf(objectOf({ id: String, state: text() })) });
 
 /** What a member says of its health. Older releases leave out `health`. */
 export type ReportedHealth = { readonly [K in keyof HealthFacts]?: HealthFacts[K] | undefined };
@@ -52,11 +44,4 @@ export async function askWhetherHeard(
   const status = await askStatus(leader, FOLLOWERS);
   const follower = status?.followers.find(({ id }) => id === String(member));
   return follower && follower.state !== 'silent';
-}
-
-/** Asks a leader how much of the log its followers have; undefined = it does not answer. Never rejects. */
-export async function askPositions(
-  leader: ProbeTarget,
-): Promise<readonly MemberPosition[] | undefined> {
-  return (await askStatus(leader, FOLLOWERS))?.followers;
 }

@@ -1,12 +1,20 @@
-import type { LogIndex, NodeId } from '../../../common/base/index.ts';
-import { askPositions, type MemberPosition } from '../health/ask-health.ts';
-import { probeTarget } from '../peers/probe.ts';
+import { count, type LogIndex, listOf, type NodeId, objectOf } from '../../../common/base/index.ts';
+import { askStatus, probeTarget } from '../peers/probe.ts';
 import { type CuttingNode, reportFailure } from './cut-task.ts';
 import { missedLogBytesMax, type StorageFacts } from './policy.ts';
 
 const CHECK_MS = 400;
 /** A follower asks its leader for the members' positions at most this often. */
 const ASK_MS = 5_000;
+
+// An id is a number, or a string if it is large.
+const POSITIONS = objectOf({ followers: listOf(objectOf({ id: String, match: count })) });
+
+/** The last entry that a member has acknowledged to the leader. */
+interface MemberPosition {
+  readonly id: NodeId | string;
+  readonly match: number;
+}
 
 export interface KeepingNode extends CuttingNode {
   readonly otherMembers: { isC(id: NodeId): boolean };
@@ -112,7 +120,7 @@ export class MissedLog {
     // C dqlite does not tell, so all members count as present.
     const followers = otherMembers.isC(leader.id)
       ? this.#node.members.map(({ id }) => ({ id, match: commit }))
-      : await askPositions(probeTarget(this.#node, leader.address));
+      : (await askStatus(probeTarget(this.#node, leader.address), POSITIONS))?.followers;
     this.#askAt = options.clock.now() + ASK_MS;
     if (followers === undefined) return;
     this.#askedWithBytes = appendedBytes;

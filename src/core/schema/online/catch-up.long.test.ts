@@ -5,7 +5,7 @@ import {
   Release,
   SchemaCluster,
 } from '../../../../test/support/machine/schema-cluster.ts';
-import { ABANDONED_MS } from './online-migrations.ts';
+import { ABANDONED_MS } from '../../../common/migration-rules/index.ts';
 
 const INDEX = 'create index tb on t (b)';
 const DROP = 'alter table t drop column a';

@@ -2,10 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { contentOf, OnlineRun } from '../../../../test/support/machine/online-run.ts';
 import { Release } from '../../../../test/support/machine/schema-cluster.ts';
 import { members } from '../../../../test/support/machine/world.ts';
-import { schemaScript } from '../../../common/migration-rules/index.ts';
+import { ABANDONED_MS, schemaScript } from '../../../common/migration-rules/index.ts';
 import { outlineOf } from '../../../common/wire/index.ts';
 import { readCatalog } from '../migration/catalog.ts';
-import { ABANDONED_MS } from './online-migrations.ts';
 import { whyNotOnline } from './plan.ts';
 
 const TABLE = `create table t (id integer primary key, a int, b text);

@@ -7,6 +7,7 @@ import {
   SQLITE,
 } from '../../../common/base/index.ts';
 import {
+  ABANDONED_MS,
   ONLINE_BATCH_MS,
   type SchemaRequest,
   type SchemaScript,
@@ -29,8 +30,6 @@ import { createStaging, SortedFill } from './sorted-fill.ts';
 import { checkSpace } from './space.ts';
 import { countCopiedRows, switchTrees } from './switch-trees.ts';
 
-/** A shadow that nobody has worked on for this long is removed. */
-export const ABANDONED_MS = 30_000;
 /** The share of `entryPages` that a batch aims at. A larger seal would be logged as whole pages instead of a delta. */
 const ENTRY_SHARE = 0.75;
 /** The share of `transactionBytes` that a batch may aim at. Pages that split add to it. */

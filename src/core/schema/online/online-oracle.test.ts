@@ -4,9 +4,9 @@ import { ForkClient, forksOf } from '../../../../test/support/machine/fork-clien
 import { contentOf, OnlineRun } from '../../../../test/support/machine/online-run.ts';
 import { FIRST_SEED, IS_SEARCH, runsOr } from '../../../../test/support/seeds.ts';
 import { QuorateError, SeededRandom } from '../../../common/base/index.ts';
+import { ABANDONED_MS } from '../../../common/migration-rules/index.ts';
 import type { RestoreStep } from '../../../common/wire/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
-import { ABANDONED_MS } from './online-migrations.ts';
 
 /** For a longer search: QUORATE_RUNS=500 QUORATE_SEED=1000 npx vitest run online-oracle */
 const MIGRATIONS = runsOr(8, 2);

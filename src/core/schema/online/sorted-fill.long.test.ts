@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import { contentOf, OnlineRun } from '../../../../test/support/machine/online-run.ts';
 import { members } from '../../../../test/support/machine/world.ts';
+import { ABANDONED_MS } from '../../../common/migration-rules/index.ts';
 import { ABILITIES, SORTED_FILL } from '../../../common/wire/index.ts';
 import { InternalSql } from '../../engine/index.ts';
-import { ABANDONED_MS } from './online-migrations.ts';
 
 const VALUES = `case i % 11 when 0 then null when 1 then i % 7 when 2 then i % 7 + 0.0 when 3 then cast(i % 7 as text)
   when 4 then 'k' || i % 5 when 5 then 'K' || i % 5 when 6 then 'k' || i % 5 || ' ' when 7 then x'00ff'

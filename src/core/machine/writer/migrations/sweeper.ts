@@ -1,6 +1,7 @@
 import { ignoreFailure, type Timer } from '../../../../common/base/index.ts';
+import { ABANDONED_MS } from '../../../../common/migration-rules/index.ts';
 import { InternalSql } from '../../../engine/index.ts';
-import { ABANDONED_MS, onlineTables } from '../../../schema/index.ts';
+import { onlineTables } from '../../../schema/index.ts';
 import type { MachineDatabase } from '../machine-database.ts';
 import type { MachineParts } from '../parts.ts';
 import { onlineOf } from './online-attempts.ts';
