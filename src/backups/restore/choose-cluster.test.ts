@@ -93,7 +93,10 @@ test('a restore takes the current line, and an abandoned one only by its number 
   await expect(choose(folders, { ownCluster: 'a' })).rejects.toThrow('not on the newest line');
   expect(await choose(folders, { cluster: 'aline1' }, at(2))).toEqual({
     name: backup(1, 'a').name,
-    notes: [expect.stringContaining('ABANDONED')],
+    notes: [
+      expect.stringContaining('ABANDONED'),
+      expect.stringContaining('aline1 and aline10 parted'),
+    ],
   });
 });
 

@@ -14,6 +14,7 @@ import {
 import { decisionsAbout } from '../storage/decisions.ts';
 import { describeBackups, describeLine } from '../storage/line-description.ts';
 import { linesWithBackups, listLines } from '../storage/line-listing.ts';
+import { type Parting, partingOf, partingText } from '../storage/line-parting.ts';
 import { isRetired, judgeLines, type LineVerdict, linesIn } from '../storage/line-verdict.ts';
 import { linesOf, selectorOf } from '../storage/lines.ts';
 import { hostReader } from '../storage/log-entries.ts';
@@ -26,6 +27,8 @@ const REVERTED =
 const FORKED =
   'the backups have several lines that may all be in use, as when a copy of a disk is started with the same backup destination';
 const SETTLE = 'To settle that for good, name the line to keep with quorate lines keep';
+const SHARED_PAST =
+  "An earlier line has its past only up to the time when they parted. After that, it has another cluster's writes, or those that a revert has undone";
 const RETIRED = 'the backups have several lines, of which quorate lines keep has chosen one';
 
 /** Which cluster's backups a restore takes, if the destination has those of several. */
@@ -93,7 +96,9 @@ export async function chooseCluster(
   const why = whySeveral(verdict);
   if (chosen === undefined) throw await refusal(inUse.length > 1 ? `${why}. ${SETTLE}` : why);
   if (!isLineSelected && !reachesBack(chosen) && lines.some(reachesBack))
-    throw await refusal(`${why}, and the current line begins after the requested point`);
+    throw await refusal(
+      `${why}, and the current line begins after the requested point. ${SHARED_PAST}`,
+    );
   if (!isLineSelected && chosen !== ownCluster && verdict.has(ownCluster ?? '')) {
     const which = why === RETIRED ? 'that line' : 'the newest line';
     throw await refusal(`${why}, and the running cluster is not on ${which}`);
@@ -108,10 +113,19 @@ export async function chooseCluster(
     );
   }
   const folders = all.filter((folder) => (clusterOf(folder) ?? chosen) === chosen);
+  // Whoever selects an earlier line may be looking for the past of the current one, or of any that may be current.
+  const following = lines.slice(lines.indexOf(chosen) + 1);
+  const later = chosen === implied ? undefined : following.findLast((line) => inUse.includes(line));
+  const parting =
+    later && (await partingOf(hostReader(source.storage), all, { earlier: chosen, later }, signal));
   return {
     folders,
     isAbandoned,
-    notes: [...clusterNotes(source, clusters, origin), ...lineNotes(verdict, chosen)],
+    notes: [
+      ...clusterNotes(source, clusters, origin),
+      ...lineNotes(verdict, chosen),
+      ...(parting ? [partingNote(parting, at)] : []),
+    ],
   };
 }
 
@@ -151,6 +165,13 @@ function lineNotes(verdict: LineVerdict, chosen: string): string[] {
   return [
     `${whySeveral(verdict)}. This restore uses ${which}; for another one, pass ${others.join(' or ')}`,
   ];
+}
+
+function partingNote(parting: Parting, at: RestoreTarget | undefined): string {
+  const { later, latest, electedAt = latest } = parting;
+  const parted = partingText(parting);
+  if (typeof at === 'number' && at < electedAt) return parted;
+  return `warning: ${parted}. Any writes from after that are not the past of ${selectorOf(later)}: they are another cluster's writes, or a revert has undone them. To leave them out, choose a time before ${new Date(electedAt).toISOString()}`;
 }
 
 function clusterOf({ name }: BackupFolder): string | undefined {

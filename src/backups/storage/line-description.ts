@@ -1,6 +1,9 @@
 import { namesText } from '../../common/base/index.ts';
 import { commitTimeOf } from '../../common/wire/index.ts';
 import { foldersOfCluster } from './catalogue.ts';
+import { linesWithBackups } from './line-listing.ts';
+import { partingOf, partingText } from './line-parting.ts';
+import { linesBefore } from './lines.ts';
 import { type ArchiveReader, isWriteTo, readLogFile } from './log-entries.ts';
 import { type LogFile, logFilesIn } from './log-files.ts';
 import { MANIFEST } from './manifest.ts';
@@ -34,8 +37,21 @@ export async function describeBackups(
   return `${period}; the newest ${content}`;
 }
 
-/** Like `describeBackups`, with the end of the log, which is where the lines of one cluster differ. */
+/** Like `describeBackups`, with what tells the lines of one cluster apart: the end of the log, and when they parted. */
 export async function describeLine(
+  reader: ArchiveReader,
+  folders: readonly BackupFolder[],
+  line: string,
+  signal: AbortSignal | undefined,
+): Promise<string> {
+  const content = await describeContent(reader, folders, line, signal);
+  const earlier = linesBefore(linesWithBackups(folders), line).at(-1);
+  if (earlier === undefined) return content;
+  const parting = await partingOf(reader, folders, { earlier, later: line }, signal);
+  return parting === undefined ? content : `${content}; ${partingText(parting)}`;
+}
+
+async function describeContent(
   reader: ArchiveReader,
   folders: readonly BackupFolder[],
   line: string,

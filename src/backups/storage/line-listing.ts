@@ -63,7 +63,7 @@ function endOf(folders: readonly BackupFolder[], line: string): number {
 }
 
 /** Each backup repeats the record, but a member of an older release leaves it out. */
-async function branchOf(
+export async function branchOf(
   { storage }: ArchiveReader,
   folders: readonly BackupFolder[],
   line: string,

@@ -46,9 +46,18 @@ export class WrittenArchive {
   }
 
   /** Returns the content of the file. */
-  addLog(backup: Manifest, history: string, first: number, last: number): Uint8Array {
+  addLog(
+    backup: Manifest,
+    history: string,
+    first: number,
+    last: number,
+    termAt = (_index: number) => 1,
+  ): Uint8Array {
     const time = last * 1_000;
-    const entries = Array.from({ length: last + 1 - first }, (_, i) => entryOf(history, first + i));
+    const entries = Array.from({ length: last + 1 - first }, (_, i) => ({
+      ...entryOf(history, first + i),
+      term: term(termAt(first + i)),
+    }));
     const content = gzipSync(encodeRun({ first, previousTerm: 1, time, entries }));
     writeFileSync(
       join(this.storage.url, backupName(backup), logFileName({ first, last, time })),
