@@ -17,6 +17,7 @@ const THREADS = {
   'consensus-thread': 'app/node-server/consensus-thread.ts',
   'sql-thread': 'app/threads/sql-thread.ts',
   'check-thread': 'backups/files/check-thread.ts',
+  'query-thread': 'backups/files/query-thread.ts',
 };
 /**
  * Starts long after the other threads, when the package may have been replaced by another version. So a node keeps its

@@ -25,6 +25,7 @@ export {
 export { checkWithoutCluster } from './files/check-migrations.ts';
 export { importModule } from './files/import-module.ts';
 export { migrationFiles, migrationsFromFolder } from './files/migration-files.ts';
+export { restoreToFile } from './files/restore-to-file.ts';
 export { type ColumnOrigin, columnOrigins, DEFINITIONS } from './in-process/column-origins.ts';
 export { HostedNode } from './in-process/hosted-node.ts';
 export { LeasedReader, type SharedReplica } from './in-process/leased-reader.ts';

@@ -5,7 +5,7 @@ import { Worker, type WorkerOptions, workerData } from 'node:worker_threads';
 import { must, QuorateError } from '../common/base/index.ts';
 import { CODE_RANGE_MB, requireSpaceForThread, threadOptions } from '../common/platform/index.ts';
 
-type ThreadFile = 'consensus-thread.js' | 'sql-thread.js' | 'check-thread.js';
+type ThreadFile = 'consensus-thread.js' | 'sql-thread.js' | 'check-thread.js' | 'query-thread.js';
 
 /**
  * Files of this package that a node loads at run time, as paths relative to its bundles. Bundlers and deployment tools

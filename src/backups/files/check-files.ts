@@ -8,6 +8,8 @@ export interface CheckThreadData {
   /** True if somebody waits for the integrity check alone. The thread then keeps its priority, and `sha256` is ''. */
   readonly isUrgent?: boolean | undefined;
   readonly files: readonly string[];
+  /** A cell in shared memory, to which the thread adds the bytes that it reads. */
+  readonly bytesRead?: Float64Array | undefined;
   /** Key with which the backup files are encrypted; undefined = they are not encrypted. */
   readonly encryptionKey?: string | undefined;
 }
@@ -18,6 +20,10 @@ export interface CheckedFile {
   readonly sha256: string;
   /** First problem that `pragma integrity_check` finds; undefined = none. */
   readonly problem: string | undefined;
+}
+
+export function sharedCounter(): Float64Array {
+  return new Float64Array(new SharedArrayBuffer(Float64Array.BYTES_PER_ELEMENT));
 }
 
 /** Hashes and checks backup files on a worker thread. Rejects if a file is unreadable or the signal is aborted. */

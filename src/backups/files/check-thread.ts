@@ -18,6 +18,7 @@ const LOW_PRIORITY = 15;
 
 function pagesOf(file: StoredFile): PageSource {
   return filePages(file.sizeBytes / PAGE_SIZE_BYTES, (page, target) => {
+    bytesRead[0] += PAGE_SIZE_BYTES;
     if (file.read((page - 1) * PAGE_SIZE_BYTES, target) === PAGE_SIZE_BYTES) return;
     throw new QuorateError('BACKUP_DAMAGED', `the database file is truncated at page ${page}`);
   });
@@ -56,13 +57,20 @@ function hashOf(path: string): Pick<CheckedFile, 'bytes' | 'sha256'> {
       if (count === 0) return { bytes, sha256: hash.digest('hex') };
       hash.update(chunk.subarray(0, count));
       bytes += count;
+      bytesRead[0] += count;
     }
   } finally {
     closeSync(file);
   }
 }
 
-const { integrity, files, encryptionKey, isUrgent } = workerData as CheckThreadData;
+const {
+  integrity,
+  files,
+  encryptionKey,
+  isUrgent,
+  bytesRead = [0],
+} = workerData as CheckThreadData;
 // Lower this thread's priority. Only on Linux does process id 0 mean the calling thread; elsewhere the whole process
 // would be slowed down.
 if (process.platform === 'linux' && !isUrgent)

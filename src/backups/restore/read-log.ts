@@ -9,6 +9,7 @@ import { decryptedPath } from '../storage/encrypted-files.ts';
 import { followGrowth, type LogFile, type StoredLog } from '../storage/log-files.ts';
 import type { Manifest } from '../storage/manifest.ts';
 import type { BackupFolder, BackupStorage } from '../storage/storage.ts';
+import type { BuildProgress } from './build-progress.ts';
 
 const unpack = promisify(gunzip);
 /** Number of Raft log files that a restore fetches in parallel. Most of these files are small. */
@@ -27,6 +28,7 @@ export interface LoggedBackup extends StoredLog {
   /** Directory for downloaded files and for the databases that are built from them. */
   readonly temporary: string;
   readonly signal: AbortSignal | undefined;
+  readonly progress?: BuildProgress | undefined;
 }
 
 /** A point in the log: all entries up to `last` were committed before `time`. */

@@ -1,20 +1,23 @@
-import { dirname, relative, resolve, sep } from 'node:path';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import {
   codeOf,
   matchesDatabase,
   messageOf,
   parseBackupName,
   QuorateError,
+  sizeText,
 } from '../../common/base/index.ts';
 import { inParallel } from '../../common/platform/index.ts';
-import { checkFiles } from '../files/check-files.ts';
+import { checkFiles, sharedCounter } from '../files/check-files.ts';
 import { openDatabaseFile } from '../files/database-file.ts';
 import type { RestoreOptions, RestoreResult, S3Options } from '../options.ts';
 import { type LostFiles, openSource, type RestoreTarget } from '../storage/catalogue.ts';
 import { decryptedPath, openBackupFile } from '../storage/encrypted-files.ts';
-import { MANIFEST } from '../storage/manifest.ts';
+import { MANIFEST, type Manifest } from '../storage/manifest.ts';
 import { temporaryFailure } from '../storage/temporary-directory.ts';
+import { type BuildProgress, bytesStep, writingStep } from './build-progress.ts';
 import type { ChosenSource } from './choose-cluster.ts';
+import { refuseEarly, type SizeRefusal } from './early-refusal.ts';
 import { fillNewDirectory } from './new-directory.ts';
 import { isoOf, type LoggedBackup, latestDate, optionsFor } from './read-log.ts';
 import { restoreDatabases } from './restore-databases.ts';
@@ -118,6 +121,10 @@ export interface WantedDatabases
   readonly temporary: string;
   /** Refuse an `at` that the log of the backups has not reached, instead of taking the newest state. */
   readonly mustReachAt?: boolean;
+  /** Runs no integrity check, so that only the damage that the manifest records is reported. */
+  readonly skipsCheck?: boolean | undefined;
+  readonly sizeRefusal?: SizeRefusal | undefined;
+  readonly buildProgress?: BuildProgress | undefined;
 }
 
 /** The wanted databases of a backup, as they were at the wanted moment. */
@@ -148,8 +155,9 @@ export async function withBackupDatabases<T extends object>(
 
 async function buildDatabases(
   source: ChosenSource,
-  { at, only, except = [], signal, temporary, mustReachAt = false }: WantedDatabases,
+  wanted: WantedDatabases,
 ): Promise<BackupDatabases & { readonly point: RestorePoint }> {
+  const { at, only, except = [], signal, temporary, mustReachAt = false, sizeRefusal } = wanted;
   const matchesAny = (patterns: readonly string[], name: string): boolean =>
     patterns.some((pattern) => matchesDatabase(pattern, name));
   const isWanted = (name: string): boolean =>
@@ -157,14 +165,20 @@ async function buildDatabases(
   let point = await findRestorePoint(source, at, temporary, signal, isWanted);
   if (mustReachAt && typeof at === 'number') checkReached(point.backup, at);
   try {
+    if (sizeRefusal !== undefined) await refuseEarly(point, sizeRefusal);
     for (;;) {
-      const { backup } = point;
+      const { stop } = point;
+      const backup = { ...point.backup, progress: wanted.buildProgress };
       const files = await fetchAll(backup);
       const wrong = await wrongFiles(backup, files);
       if (wrong.size === 0) {
-        const built = await databasesAt(point, files, isWanted);
+        const built = await databasesAt(backup, stop, files, isWanted);
         const databases = matching(built, only, except, backup.folder.name);
-        const damaged = await damagedAmong(point, databases);
+        // Without the log, the files are those that were checked when the backup was made.
+        const isChecked = stop !== undefined && wanted.skipsCheck !== true;
+        const damaged = findingsIn(
+          isChecked ? await checkIntegrity(backup, databases) : backup.manifest.databases,
+        );
         return { point, databases, damaged, isEncrypted: backup.isEncrypted === true };
       }
       point = await point.fallBack(wrong);
@@ -222,33 +236,39 @@ function checkReached(backup: LoggedBackup, at: number): void {
 
 /** Decrypts a backup's files and applies its Raft log to them. */
 async function databasesAt(
-  { backup, stop }: RestorePoint,
+  backup: LoggedBackup,
+  stop: RestorePoint['stop'],
   fetched: string[],
   isWanted: (name: string) => boolean,
 ): Promise<Files> {
-  const { storage, manifest, temporary } = backup;
+  const { storage, manifest, temporary, signal, progress } = backup;
   // Decrypt one file at a time, so that each downloaded file frees its disk space before the next is decrypted.
   const files = await inParallel(fetched, 1, (file) =>
-    decryptedPath(file, temporary, storage.encryptionKey),
+    decryptedPath(file, temporary, storage.encryptionKey, signal, (copy, totalBytes) =>
+      progress?.(writingStep(`decrypting ${basename(file)}`, [copy], totalBytes)),
+    ),
   );
   if (stop === undefined)
     return Object.fromEntries(manifest.databases.map(({ name }, i) => [name, files[i]]));
   return await rollForward(backup, files, stop, isWanted);
 }
 
-async function damagedAmong(
-  { backup, stop }: RestorePoint,
+type Checked = readonly { readonly name: string; readonly problem?: string | undefined }[];
+
+async function checkIntegrity(
+  { signal, progress }: LoggedBackup,
   databases: Files,
-): Promise<BackupDatabases['damaged']> {
-  const { manifest, signal } = backup;
+): Promise<Checked> {
   const names = Object.keys(databases);
-  // Without the log, the files are those that were checked when the backup was made.
-  const checked =
-    stop === undefined
-      ? manifest.databases
-      : (await checkFiles({ integrity: true, files: Object.values(databases) }, signal)).map(
-          ({ problem }, i) => ({ name: names[i], problem }),
-        );
+  const bytesRead = sharedCounter();
+  // The check reads some pages several times, so it has no total.
+  progress?.(() => `checking integrity: ${sizeText(bytesRead[0])} read`);
+  const files = Object.values(databases);
+  const checked = await checkFiles({ integrity: true, isUrgent: true, files, bytesRead }, signal);
+  return checked.map(({ problem }, i) => ({ name: names[i], problem }));
+}
+
+function findingsIn(checked: Checked): BackupDatabases['damaged'] {
   const damaged = checked.filter(({ problem }) => problem !== undefined);
   return new Map(
     damaged.map(({ name, problem }) => [name, `${name} fails its integrity check (${problem})`]),
@@ -295,11 +315,17 @@ function isGone({ storage, folder }: LoggedBackup): Promise<boolean> {
 
 /** Returns the databases whose files differ from their hashes in the manifest. */
 async function wrongFiles(backup: LoggedBackup, files: string[]): Promise<LostFiles> {
-  const checked = await checkFiles({ integrity: false, files }, backup.signal);
+  const bytesRead = sharedCounter();
+  backup.progress?.(bytesStep('verifying checksums', () => bytesRead[0], bytesIn(backup.manifest)));
+  const checked = await checkFiles({ integrity: false, files, bytesRead }, backup.signal);
   const wrong = backup.manifest.databases.filter(({ sha256 }, i) => sha256 !== checked[i].sha256);
   return new Map(
     wrong.map(({ name, file }) => [name, `is damaged: ${file} does not match its checksum`]),
   );
+}
+
+function bytesIn({ databases }: Manifest): number {
+  return databases.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** Fetches a backup's database files and returns local paths. Throws OPTIONS if the key cannot decrypt one. */
@@ -309,7 +335,10 @@ function fetchAll({
   manifest,
   temporary,
   signal,
+  progress,
 }: LoggedBackup): Promise<string[]> {
+  const downloads = manifest.databases.map(({ file }) => join(temporary, file));
+  progress?.(writingStep('downloading', downloads, bytesIn(manifest)));
   return inParallel(manifest.databases, PARALLEL, async ({ file }) => {
     const path = await storage.local(folder.name, file, temporary, signal);
     openBackupFile(path, storage.encryptionKey).close();

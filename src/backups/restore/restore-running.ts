@@ -1,4 +1,4 @@
-import { checkNewName, databaseHandleOf, sendRestore } from '../../client/index.ts';
+import { checkNewName, databaseHandleOf, sendRestore, sizeRefusal } from '../../client/index.ts';
 import type {
   Database,
   DatabaseRestoreOptions,
@@ -13,6 +13,7 @@ import { openImportedFile } from '../files/imported-file.ts';
 import { LibsqlIndexes } from '../files/libsql-indexes.ts';
 import { refuseUnusableObjects } from '../files/unusable-objects.ts';
 import { ownBackups } from './backup-reports.ts';
+import type { SizeRefusal } from './early-refusal.ts';
 import { damageRefusal } from './restore-backup.ts';
 import { isFileSource, type RestoreSource, withRestoreSource } from './restore-source.ts';
 import { restoredTokenNotes } from './restored-tokens.ts';
@@ -30,7 +31,13 @@ export async function restoreRunning(
     ? undefined
     : await ownBackups(databaseHandleOf(database).context.cluster(), signal);
   const at = options.at === undefined ? undefined : Number(options.at);
-  const wanted = { ...options, at, only: [name], ...own };
+  const wanted = {
+    ...options,
+    at,
+    only: [name],
+    ...own,
+    sizeRefusal: sizeRefusalBy(database, options),
+  };
   return await withRestoreSource(from, wanted, async (source) => {
     const preview =
       tables && (await previewTables(database, as, source.databases[name], tables, signal));
@@ -40,6 +47,17 @@ export async function restoreRunning(
       notes: [...source.notes, ...(preview?.warnings ?? []), ...restored.notes],
     };
   });
+}
+
+/** Asks the cluster of `client` whether a restore with these options could write a database of some size. */
+export function sizeRefusalBy(
+  client: Database,
+  { as, replace, tables = [], signal }: DatabaseRestoreOptions,
+): SizeRefusal | undefined {
+  if (tables.length > 0) return undefined;
+  const replaces = replace ?? as === undefined;
+  return (name, pages) =>
+    sizeRefusal(databaseHandleOf(client), { database: as ?? name, replaces, signal }, pages);
 }
 
 /**

@@ -23,16 +23,21 @@ export interface RestoreSource
   readonly damaged?: BackupDatabases['damaged'];
   /** The wanted databases that are not among `databases` because their files in the backup are damaged, and how. */
   readonly lost?: ReadonlyMap<string, string>;
+  /** The directory in which the files of a backup were built. One that needed no change may be in the backup itself. */
+  readonly temporary?: string;
 }
 
 export interface RestoreSourceOptions
   extends Pick<DatabaseRestoreOptions, 'backupKey' | 's3' | 'signal'>,
+    Pick<WantedDatabases, 'skipsCheck' | 'sizeRefusal' | 'buildProgress'>,
     ClusterChoice {
   readonly at?: RestoreTarget | undefined;
   /** Names or patterns of the databases to take from backups. For a SQLite file, the one name that it gets. */
   readonly only: readonly string[];
   /** Names or patterns of databases to leave out. */
   readonly except?: readonly string[] | undefined;
+  /** Where the temporary directory is created. Default: TMPDIR, or that of the system. */
+  readonly temporaryRoot?: string;
 }
 
 /** Whether a source is a SQLite file, as opposed to a directory or bucket with backups. */
@@ -49,7 +54,7 @@ export async function withRestoreSource<T>(
   options: RestoreSourceOptions,
   use: (source: RestoreSource) => Promise<T>,
 ): Promise<T> {
-  const { at, only, except, cluster, ownCluster, isReverted, signal } = options;
+  const { at, only, cluster, ownCluster, isReverted, signal } = options;
   if (isFileSource(from)) {
     if (at !== undefined) {
       const why = `${from} is a SQLite file, so it cannot be restored to a point in time: omit the option at (--at), or pass the backup destination instead`;
@@ -68,14 +73,17 @@ export async function withRestoreSource<T>(
     ownCluster,
     isReverted,
   };
-  const temporary = await makeTemporary(systemTemporaryRoot(), 'quorate-restore-');
+  const temporary = await makeTemporary(
+    options.temporaryRoot ?? systemTemporaryRoot(),
+    'quorate-restore-',
+  );
   try {
-    const wanted = { at, only, except, signal, temporary, mustReachAt: true };
+    const wanted = { ...options, temporary, mustReachAt: true };
     const source = await intactDatabases(backups, wanted).catch((error: unknown) => {
       checkAborted(signal, 'the restore');
       throw error;
     });
-    return await use(source);
+    return await use({ ...source, temporary });
   } finally {
     await rm(temporary, { recursive: true, force: true });
   }

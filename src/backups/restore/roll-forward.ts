@@ -1,4 +1,4 @@
-import { constants, copyFile, stat } from 'node:fs/promises';
+import { stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import {
   CLAIMS_DATABASE,
@@ -10,6 +10,7 @@ import { openDisk } from '../../common/platform/index.ts';
 import { entryChecksum, LogApplier, type LogRun } from '../../core/offline/index.ts';
 import { temporaryFailure } from '../storage/temporary-directory.ts';
 import { damaged, type LoggedBackup, type LogPoint, runsOf } from './read-log.ts';
+import { workingCopy } from './working-copy.ts';
 
 /**
  * Applies a backup's log to its databases, up to the point `stop`. `files` are local copies of the databases, in the
@@ -30,12 +31,15 @@ export async function rollForward(
   try {
     for (const [i, { name, index }] of manifest.databases.entries()) {
       const { size } = await stat(files[i]);
-      const file = join(temporary, basename(files[i]));
-      if (file !== files[i]) await copyFile(files[i], file, constants.COPYFILE_FICLONE);
+      const file = await workingCopy(files[i], backup);
       await applier.add(name, basename(file), size / PAGE_SIZE_BYTES, index);
     }
     for (const name of manifest.deleted ?? []) applier.skipUntilDeleted(name);
     let done: LogPoint = { last: manifest.logAfter ?? 0, time: manifest.time };
+    const start = done.last;
+    backup.progress?.(
+      () => `applying the log: ${done.last - start} of ${stop.last - start} entries`,
+    );
     let previous: Entry | undefined;
     for await (const run of runsOf(backup, needed, () => done)) {
       if (done.last >= stop.last) break;

@@ -113,17 +113,23 @@ export function openBackupFile(path: string, encryptionKey: string | undefined):
   );
 }
 
-/** Returns `path`, or for an encrypted file a decrypted copy in `directory`. Throws OPTIONS for a wrong key. */
+/**
+ * Returns `path`, or for an encrypted file a decrypted copy in `directory`. `begins` is told where that copy grows. Throws
+ * OPTIONS for a wrong key.
+ */
 export async function decryptedPath(
   path: string,
   directory: string,
   encryptionKey: string | undefined,
+  signal?: AbortSignal,
+  begins?: (copy: string, totalBytes: number) => void,
 ): Promise<string> {
   const source = openBackupFile(path, encryptionKey);
   const plain = join(directory, `${basename(path)}.plain`);
   try {
     if (!source.isEncrypted) return path;
-    await writeFile(plain, piecesOf(source), { mode: 0o600 });
+    begins?.(plain, source.sizeBytes);
+    await writeFile(plain, piecesOf(source), { mode: 0o600, signal });
   } finally {
     source.close();
   }
@@ -132,7 +138,8 @@ export async function decryptedPath(
   return file;
 }
 
-function* piecesOf(file: StoredFile): Generator<Uint8Array> {
+/** Yields the content of a file in one buffer, which each piece overwrites. */
+export function* piecesOf(file: StoredFile): Generator<Uint8Array> {
   const piece = new Uint8Array(PIECE_BYTES);
   for (let at = 0; at < file.sizeBytes; at += PIECE_BYTES)
     yield piece.subarray(0, file.read(at, piece));

@@ -1,3 +1,4 @@
+import type { BuildProgress } from '../../backups/index.ts';
 import { printable, QuorateError } from '../../common/base/index.ts';
 import { answerTo } from '../terminal/confirm.ts';
 import { untilStopped } from '../terminal/interrupt.ts';
@@ -7,13 +8,21 @@ import { ProgressLine } from '../terminal/progress-line.ts';
 const TICK_MS = 250;
 const ERASE_REST_OF_LINE = '\x1b[K';
 
-/** Shows on a terminal what a restore or copy into a running cluster is doing, and for how long it has run. */
+/** Shows on a terminal what a restore or copy is doing, and for how long it has run. */
 export class RestoreProgress {
   readonly #line = new ProgressLine();
   readonly #beganAt = performance.now();
   readonly #timer = setInterval(() => this.#show(), TICK_MS);
   #isAsking = false;
-  phase = 'connecting';
+  #describe = (): string => 'connecting';
+
+  set phase(text: string) {
+    this.#describe = () => text;
+  }
+
+  readonly follow: BuildProgress = (describe) => {
+    this.#describe = describe;
+  };
 
   /** Returns the `progress` option for the database with this label. */
   pagesOf(label: string): (donePages: number, totalPages: number) => void {
@@ -25,7 +34,7 @@ export class RestoreProgress {
   #show(): void {
     if (this.#isAsking) return;
     const seconds = Math.floor((performance.now() - this.#beganAt) / 1000);
-    this.#line.show(() => `${printable(this.phase)} (${seconds} s)${ERASE_REST_OF_LINE}`);
+    this.#line.show(() => `${printable(this.#describe())} (${seconds} s)${ERASE_REST_OF_LINE}`);
   }
 
   /** Prints a line to standard output. */

@@ -5,6 +5,7 @@ import {
   type RestoreSource,
   type RestoreTarget,
   restoreFromSource,
+  sizeRefusalBy,
   withRestoreSource,
 } from '../../backups/index.ts';
 import {
@@ -14,18 +15,19 @@ import {
 } from '../../client/index.ts';
 import { isNewNameAllowed, namesText, printable, QuorateError } from '../../common/base/index.ts';
 import type { ClusterDatabase } from '../../migrations/index.ts';
-import { type CommandInput, keyFileOf, s3Of, UsageError } from '../../settings/index.ts';
+import { type CommandInput, UsageError } from '../../settings/index.ts';
 import { connectionOf, withDatabase } from '../connection-options.ts';
 import { isPattern } from '../each-database.ts';
 import { pagesText } from '../terminal/page-progress.ts';
 import { withWaitingNotice } from '../terminal/waiting-notice.ts';
+import { backupChoiceOf } from './backup-choice.ts';
 import { confirmReplacement, existingAmong, YES_OPTION } from './replacement.ts';
 import { type RestoreProgress, withRestoreProgress } from './restore-progress.ts';
 
 /** The options of `quorate restore` that only a running cluster has. */
 export const RUNNING_OPTIONS = {
   '--as NEW-NAME': 'restore into a new database, and leave the original unchanged',
-  '--replace': 'with --as: replace that database if it exists',
+  '--replace': 'with --as or --output: replace that database or file if it exists',
   '--table TABLE …':
     'restore only this table, with its indexes, triggers and AUTOINCREMENT counter; may be repeated',
   '--move':
@@ -48,14 +50,7 @@ export async function restoreIntoCluster(
 ): Promise<number> {
   const connection = connectionOf(input);
   const options = optionsOf(input, only);
-  const wanted = {
-    only,
-    except: input.list('except'),
-    at,
-    cluster: input.text('cluster'),
-    s3: s3Of(input),
-    backupKey: keyFileOf(input, 'backup-key-file'),
-  };
+  const wanted = { ...backupChoiceOf(input), only, except: input.list('except'), at };
   const restored: Restored[] = [];
   const describeProgress = (): string =>
     restored.length === 0 ? 'nothing was changed' : `${restored.length} databases were restored`;
@@ -65,7 +60,11 @@ export async function restoreIntoCluster(
     const own = isFileSource(from) ? undefined : await ownBackups(client.cluster);
     return await withRestoreProgress((signal, progress) => {
       progress.phase = `reading ${from}`;
-      return withRestoreSource(from, { ...wanted, ...own, signal }, async (source) => {
+      // Among several databases, one that is refused must not keep the others from being restored.
+      const isSingle = only.length === 1 && !isPattern(only[0]);
+      const sizeRefusal = isSingle ? sizeRefusalBy(client, { ...options, signal }) : undefined;
+      const build = { signal, sizeRefusal, buildProgress: progress.follow };
+      return withRestoreSource(from, { ...wanted, ...own, ...build }, async (source) => {
         const run = { input, client, source, progress, restored, signal };
         const plan = await announce(run, from, options);
         return plan === undefined ? 1 : await restoreAll(run, plan, { ...options, signal });

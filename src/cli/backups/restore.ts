@@ -6,7 +6,6 @@ import {
   listBackups,
   moveFile,
   openSource,
-  type RestoreTarget,
   restoreBackup,
   validTokenNotes,
 } from '../../backups/index.ts';
@@ -29,7 +28,9 @@ import { isPattern } from '../each-database.ts';
 import { reportTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
 import { copyPages, pagesText } from '../terminal/page-progress.ts';
+import { targetOf } from './backup-choice.ts';
 import { RUNNING_OPTIONS, type RunningRestore, restoreIntoCluster } from './restore-running.ts';
+import { FILE_OPTIONS, restoreIntoFile } from './restore-to-file.ts';
 
 /** With more databases than this, only their count and total size are printed. */
 const LISTED_MAX = 50;
@@ -38,6 +39,8 @@ const AT_NEEDS_BACKUPS =
 const CLUSTER_NEEDS_BACKUPS = '--cluster selects backups, so it cannot be used with a SQLite file';
 const LATER_DATABASES =
   'A database created after a backup is not listed, but can be restored from the archived log of that backup.';
+
+const NOT_FOR_A_FILE = 'servers as table move dir address id key-file list except'.split(' ');
 
 const NEW_CLUSTER_OPTIONS = {
   '--dir D': 'data directory for the first node; it must be empty or missing',
@@ -68,10 +71,11 @@ const SOURCE_OPTIONS = {
 export const restoreCommand: Command = {
   name: 'restore',
   summary:
-    'restore a database or table into a running cluster, or create a new cluster from backups',
+    'restore a database or table into a running cluster, or create a new cluster or a SQLite file from backups',
   usage:
     'quorate restore [-s HOST:PORT,…] --only DATABASE [--table TABLE] [--as NEW-NAME] [--at TIME] SOURCE\n' +
-    'quorate restore --dir D --address HOST:PORT DIR|s3://BUCKET/PREFIX|DATABASE=FILE …',
+    'quorate restore --dir D --address HOST:PORT DIR|s3://BUCKET/PREFIX|DATABASE=FILE …\n' +
+    'quorate restore --only DATABASE --output FILE [--replace] [--at TIME] SOURCE',
   description:
     'The source is usually a backup destination: the directory or s3://BUCKET/PREFIX that --backup-to names. By ' +
     'default, the newest backup and its archived log are restored. For point-in-time recovery, add --at. --list ' +
@@ -85,11 +89,14 @@ export const restoreCommand: Command = {
     'replaces and whether that can be undone, and asks for confirmation on a terminal.\n\n' +
     'With --dir, an empty directory becomes the data directory of the first node of a new cluster. Afterwards, ' +
     'start that node with the same --dir and --address, and let the other nodes join it. In this mode, SQLite ' +
-    "files are not checked for corruption; check them with sqlite3 FILE 'pragma integrity_check'.",
+    "files are not checked for corruption; check them with sqlite3 FILE 'pragma integrity_check'.\n\n" +
+    'With --output, one database of any size is checked and written to a plain SQLite file, which appears either ' +
+    'complete or not at all. That needs no cluster. To query a backup without keeping a file, use quorate shell --backup.',
   ...groupedOptions([
     { heading: 'options', options: SOURCE_OPTIONS },
     { heading: 'into a running cluster', options: { ...CONNECTION_OPTIONS, ...RUNNING_OPTIONS } },
     { heading: 'as a new cluster', options: NEW_CLUSTER_OPTIONS },
+    { heading: 'to a SQLite file', options: FILE_OPTIONS },
   ]),
   examples: [
     'quorate restore --list backups',
@@ -98,11 +105,19 @@ export const restoreCommand: Command = {
     'quorate restore -s 127.0.0.1:9001 --only app --as app-before before.sqlite',
     'quorate restore --dir data/1 --address 127.0.0.1:9001 --at 2026-12-20T14:00:05Z s3://bucket/quorate',
     'quorate restore --dir data/1 --address 127.0.0.1:9001 app=backups/app.sqlite',
+    'quorate restore --only app --output app.sqlite --at 2026-12-20T14:00:05Z backups',
   ],
   run: runAnyRestore,
 };
 
 async function runAnyRestore(input: CommandInput): Promise<number> {
+  if (input.has('output')) {
+    const other = NOT_FOR_A_FILE.find((name) => input.has(name));
+    if (other === undefined) return await restoreIntoFile(input);
+    throw new UsageError(
+      `--${other} cannot be used with --output, which writes a whole database to a file, without a cluster`,
+    );
+  }
   const namesTarget = ['servers', 'dir', 'address', 'list'].some((name) => input.has(name));
   // Without one of these, the user may just have forgotten --dir, and must not lose the running databases for it.
   const selects = ['only', 'as', 'table', 'move'].some((name) => input.has(name));
@@ -277,33 +292,6 @@ async function showBackups(input: CommandInput, from: string | undefined): Promi
 
 function isoOf(time: number | undefined): string | undefined {
   return time === undefined ? undefined : new Date(time).toISOString();
-}
-
-function targetOf(input: CommandInput): RestoreTarget | undefined {
-  const index = input.text('at-index');
-  if (index === undefined) return input.parsed('at', timeOf);
-  if (input.has('at')) throw new UsageError('use either --at or --at-index, not both');
-  if (!/^\d{1,15}$/.test(index))
-    throw new UsageError(`--at-index must be the number of a log entry, not "${index}"`);
-  return { index: Number(index) };
-}
-
-/** Format of --at. The time zone is required, so that the text means the same moment on every host. */
-const TIMESTAMP = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(?::\d\d(?:\.\d+)?)?(?:Z|[+-]\d\d:\d\d)$/i;
-
-function timeOf(text: string): number {
-  const [moment = '', day] = TIMESTAMP.exec(text.trim()) ?? [];
-  const time = Date.parse(moment.replace(' ', 'T'));
-  if (!Number.isNaN(time) && isDay(day)) return time;
-  throw new UsageError(
-    `--at must be a valid date and time with a time zone, such as 2026-12-20T14:00Z or 2026-12-20T15:00+01:00, not "${text}"`,
-  );
-}
-
-/** Whether the date exists. `Date.parse` alone would accept 30 February as 2 March. */
-function isDay(text: string): boolean {
-  const time = Date.parse(text);
-  return !Number.isNaN(time) && new Date(time).toISOString().startsWith(text);
 }
 
 function namedFiles(positionals: readonly string[]): Record<string, string> {

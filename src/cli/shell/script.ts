@@ -1,5 +1,6 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { type FoundStatement, StatementReader } from '../../common/sql/index.ts';
+import { BackupConnection } from './backup-connection.ts';
 import { decodedText } from './input/encoding.ts';
 import { linesOf } from './input/lines.ts';
 import { D1Export } from './load/d1-export.ts';
@@ -21,7 +22,8 @@ export class Script {
   readonly #session: ShellSession;
   readonly #command: CommandRunner;
   readonly #reader = new StatementReader();
-  readonly #loader: ScriptLoader;
+  /** Undefined for a backup, into which nothing is loaded. */
+  readonly #loader: ScriptLoader | undefined;
   /** Passes statements on to the loader. Typed ones go there directly, since none of them may be held back. */
   readonly #export: D1Export | undefined;
   #line = 0;
@@ -30,6 +32,7 @@ export class Script {
     this.#name = name;
     this.#session = session;
     this.#command = command;
+    if (session.source instanceof BackupConnection) return;
     this.#loader = new ScriptLoader(session, (statement) => this.#run(statement));
     this.#export = name === TYPED ? undefined : new D1Export(session, this.#loader);
   }
@@ -79,7 +82,7 @@ export class Script {
       this.#line = first + i;
       await this.#withPosition(() => this.#addLine(line));
     }
-    await this.#withPosition(() => this.#loader.flush());
+    await this.#withPosition(async () => await this.#loader?.flush());
   }
 
   async #addLine(line: string): Promise<void> {
@@ -103,12 +106,13 @@ export class Script {
   }
 
   async #add(statement: FoundStatement): Promise<void> {
-    await (this.#export ?? this.#loader).add(statement);
+    const loader = this.#export ?? this.#loader;
+    await (loader === undefined ? this.#run(statement) : loader.add(statement));
   }
 
   async #finishStatements(): Promise<void> {
     await this.#export?.end();
-    await this.#loader.flush();
+    await this.#loader?.flush();
   }
 
   /** Runs the last statement, which may lack its semicolon. */

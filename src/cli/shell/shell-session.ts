@@ -1,7 +1,10 @@
-import type { DatabaseConnection, ResultSet } from '../../client/index.ts';
+import type { DatabaseConnection } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import type { ClusterDatabase } from '../../migrations/index.ts';
+import { UsageError } from '../../settings/index.ts';
+import { BackupConnection } from './backup-connection.ts';
 import { checkDrop } from './drop-guard.ts';
+import type { ReadOptions, RowReader, Rows } from './load/row-reader.ts';
 import type { Output } from './output/output.ts';
 import { isConnectionGone } from './script-errors.ts';
 
@@ -10,7 +13,7 @@ import { isConnectionGone } from './script-errors.ts';
  * transaction, and the output settings.
  */
 export class ShellSession {
-  readonly database: ClusterDatabase;
+  readonly source: ClusterDatabase | BackupConnection;
   readonly output: Output;
   /** Encoding of input files without a byte-order mark; undefined = detect UTF-8 or UTF-16 from the bytes. */
   encoding: string | undefined;
@@ -22,12 +25,21 @@ export class ShellSession {
   signal: AbortSignal | undefined;
   #connection: DatabaseConnection | undefined;
 
-  constructor(database: ClusterDatabase, output: Output, encoding: string | undefined) {
-    this.database = database;
+  constructor(source: ShellSession['source'], output: Output, encoding: string | undefined) {
+    this.source = source;
     this.output = output;
     this.encoding = encoding;
   }
 
+  /** Throws UsageError if the shell has opened a backup. */
+  get database(): ClusterDatabase {
+    if (!(this.source instanceof BackupConnection)) return this.source;
+    throw new UsageError(
+      'this command needs a cluster, but the shell has opened one database of a backup, which is read-only',
+    );
+  }
+
+  /** Whether a transaction is open that may have changed something. */
   get inTransaction(): boolean {
     return this.#connection?.inTransaction === true;
   }
@@ -36,6 +48,11 @@ export class ShellSession {
   async connection(): Promise<DatabaseConnection> {
     this.#connection ??= await this.database.connection();
     return this.#connection;
+  }
+
+  /** Like `connection`, for commands that work on a backup too. */
+  async reader(): Promise<RowReader> {
+    return this.source instanceof BackupConnection ? this.source : await this.connection();
   }
 
   /** Throws INTERRUPTED after Ctrl-C. */
@@ -47,12 +64,13 @@ export class ShellSession {
    * Runs a statement. If the connection has been lost, this statement fails, so that the user notices the loss. The
    * next statement opens a new connection.
    */
-  async execute(sql: string): Promise<ResultSet> {
+  async execute(sql: string): Promise<Rows> {
+    if (this.source instanceof BackupConnection)
+      return await this.source.execute(sql, [], this.#options);
     const connection = await this.connection();
     try {
       await checkDrop(connection, sql);
-      // Read integers as bigint, so that the output can distinguish 2.0 from 2.
-      return await connection.execute(sql, [], { integers: 'bigint', signal: this.signal });
+      return await connection.execute(sql, [], this.#options);
     } catch (error) {
       if (isConnectionGone(error)) {
         await connection.close();
@@ -62,9 +80,16 @@ export class ShellSession {
     }
   }
 
+  /** Integers are read as bigint, so that the output can distinguish 2.0 from 2. */
+  get #options(): ReadOptions {
+    return { integers: 'bigint', signal: this.signal };
+  }
+
   async run(sql: string): Promise<void> {
     const begun = performance.now();
-    this.output.show(await this.execute(sql));
+    if (this.source instanceof BackupConnection)
+      await this.output.showParts(this.source.parts(sql, [], this.#options));
+    else this.output.show(await this.execute(sql));
     if (this.isTimed) {
       this.output.line(`Run Time: real ${((performance.now() - begun) / 1000).toFixed(3)}`);
     }

@@ -7,6 +7,7 @@ import { foldCase } from '../../common/sql/index.ts';
 import type { CommandInput } from '../../settings/index.ts';
 import { missingDatabaseHint, whyNoLeader } from '../database-hints.ts';
 import { withTlsOptions } from '../terminal/suggested-commands.ts';
+import { BackupConnection } from './backup-connection.ts';
 import { runCommand } from './commands/commands.ts';
 import { onOneLine } from './input/lines.ts';
 import { Script, TYPED } from './script.ts';
@@ -17,17 +18,17 @@ const HISTORY_LINES = 1000;
 /** Commands that other shells accept without a leading dot. No SQL statement begins with these words. */
 const BARE_COMMAND = /^\s*(exit|quit|help)\s*;?\s*$/i;
 
-/** Reads statements and commands from a terminal until its end. */
+/** Reads statements and commands from a terminal until its end, or until `stop` is aborted. */
 export async function interact(
   session: ShellSession,
   input: NodeJS.ReadStream,
   output: NodeJS.WriteStream,
   commandLine?: CommandInput,
+  stop?: AbortSignal,
 ): Promise<void> {
-  const { name } = session.database;
+  const { name } = session.source;
   // Check the cluster before readline starts, because input that is typed during the check would otherwise be lost.
-  const reason = await whyNoLeader(session.database);
-  const missing = reason === undefined ? await missingDatabaseHint(session.database) : undefined;
+  const greeting = await greetingOf(session);
   const lines = createInterface({
     input,
     output,
@@ -35,12 +36,7 @@ export async function interact(
     history: readHistory(),
     historySize: HISTORY_LINES,
   });
-  session.output.line(
-    reason === undefined
-      ? `Connected to database ${name}. .help lists the commands.`
-      : `Not connected yet: ${reason}. Statements wait for a leader; .help lists the commands.`,
-  );
-  if (missing !== undefined) session.output.line(missing);
+  for (const line of greeting) session.output.line(line);
   let script = new Script(TYPED, session, runCommand);
   let typed: string[] = [];
   let running: AbortController | undefined;
@@ -48,6 +44,11 @@ export async function interact(
   let isClosed = false;
   lines.once('close', () => {
     isClosed = true;
+  });
+  stop?.addEventListener('abort', () => {
+    session.hasQuit = true;
+    running?.abort();
+    lines.close();
   });
   const prompt = (): void => {
     if (isClosed) return;
@@ -91,6 +92,19 @@ export async function interact(
   if (session.inTransaction) {
     console.error('The open transaction was rolled back, so none of its changes were saved.');
   }
+}
+
+async function greetingOf({ source }: ShellSession): Promise<string[]> {
+  if (source instanceof BackupConnection)
+    return [`Opened ${source.state}, read-only. .help lists the commands.`];
+  const reason = await whyNoLeader(source);
+  if (reason !== undefined)
+    return [
+      `Not connected yet: ${reason}. Statements wait for a leader; .help lists the commands.`,
+    ];
+  const missing = await missingDatabaseHint(source);
+  const connected = `Connected to database ${source.name}. .help lists the commands.`;
+  return missing === undefined ? [connected] : [connected, missing];
 }
 
 function historyPath(): string {

@@ -1,4 +1,5 @@
 import {
+  failureOf,
   type LogIndex,
   logIndex,
   onAbort,
@@ -80,6 +81,43 @@ export async function sendRestore(
   }
 }
 
+/**
+ * Resolves to TX_TOO_LARGE if the leader would refuse to restore a database of this size. Changes nothing. Other
+ * failures are left for the restore itself to report.
+ */
+export async function sizeRefusal(
+  caller: RestoreCaller,
+  request: Pick<RestoreRequest, 'database' | 'replaces' | 'signal'>,
+  pages: number,
+): Promise<QuorateError | undefined> {
+  const source = { pages, chunks: () => [] };
+  const restore = new RestoreAttempt(caller, { ...request, source, tables: [] });
+  try {
+    await restore.begin();
+    return undefined;
+  } catch (error) {
+    const failure = restore.errorForCaller(error);
+    return failure.code === 'TX_TOO_LARGE' ? failure : undefined;
+  } finally {
+    restore.close();
+  }
+}
+
+/** Adds the ways that have no limit. The client does this, since it knows the source, and the leader may be older. */
+function withWayOut(error: QuorateError, { source, tables }: RestoreRequest): QuorateError {
+  if (error.code !== 'TX_TOO_LARGE') return error;
+  const read =
+    'To read a backup of any size, use quorate shell --backup, or write it to a SQLite file with quorate restore --output';
+  const ways = {
+    copy: 'To copy a database of any size, save it with quorate backup. Read that file with any SQLite, or create another cluster from it with quorate restore --dir',
+    tables: `Restore fewer tables at a time. ${read}`,
+    database: `${read}. To serve it, create a new cluster with quorate restore --dir`,
+  };
+  const restored = tables.length > 0 ? 'tables' : 'database';
+  const message = `${error.message}. ${ways[typeof source === 'string' ? 'copy' : restored]}`;
+  return new QuorateError(error.code, message, { ...failureOf(error), cause: error });
+}
+
 /** A restore on one stream to one leader. */
 class RestoreAttempt {
   readonly #caller: RestoreCaller;
@@ -96,11 +134,17 @@ class RestoreAttempt {
     return this.#stream !== undefined;
   }
 
+  /** Announces the source to the leader, which checks its size. */
+  async begin(): Promise<{ readonly stream: LinkStream; readonly pages: number }> {
+    const begun = await this.#within({ signal: this.#request.signal }, (call) => this.#begin(call));
+    this.#stream = begun.stream;
+    return begun;
+  }
+
   async run(): Promise<RestoreOutcome> {
     const { signal } = this.#request;
     // Only the search for a leader has a time limit. After that, the connection notices a silent server by itself.
-    const { stream, pages } = await this.#within({ signal }, (call) => this.#begin(call));
-    this.#stream = stream;
+    const { stream, pages } = await this.begin();
     const timeoutMs = Number.POSITIVE_INFINITY;
     await this.#within({ signal, timeoutMs }, (call) => this.#stage(stream, pages, call));
     return await this.#within({ timeoutMs }, (call) => this.#commit(stream, call));
@@ -230,7 +274,7 @@ class RestoreAttempt {
         { outcome: 'unknown', cause: failure },
       );
     }
-    if (!signal?.aborted) return withOutcome(failure, 'rolled-back');
+    if (!signal?.aborted) return withOutcome(withWayOut(failure, this.#request), 'rolled-back');
     const options = { outcome: 'rolled-back', cause: signal.reason } as const;
     return new QuorateError(
       'ABORTED',

@@ -266,9 +266,9 @@ test('a restore is rehearsed, and the cluster is restored after all disks are lo
   const archivedTo = async () =>
     Date.parse(/archived up to (\S+Z)/.exec(await status())?.[1] ?? '');
   await expect.poll(archivedTo, PATIENT).toBeGreaterThan(writtenAt);
-  expect(await run('quorate restore')).toMatchObject({ code: 0 });
-  expect((await run('quorate shell')).stdout).toMatch(new RegExp(`\\b${written.length}\\b`));
-  expect(await run('quorate delete')).toMatchObject({ code: 0 });
+  expect((await run('quorate shell --backup')).stdout).toMatch(
+    new RegExp(`\\b${written.length}\\b`),
+  );
   await Program.killAll();
   for (const { state } of hosts) fs.rmSync(join(state, 'data'), { recursive: true });
   expect(await run('quorate restore --dir')).toMatchObject({ code: 0 });

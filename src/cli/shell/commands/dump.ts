@@ -1,5 +1,4 @@
 import { isUtf8 } from 'node:buffer';
-import type { DatabaseConnection } from '../../../client/index.ts';
 import { QuorateError, type Value } from '../../../common/base/index.ts';
 import {
   classify,
@@ -16,6 +15,7 @@ import { UsageError } from '../../../settings/index.ts';
 import { contentInsert } from '../load/content-rows.ts';
 import { literalRows } from '../load/exact-values.ts';
 import { computedColumns, fts5Command, indexedRows } from '../load/external-index.ts';
+import type { RowReader } from '../load/row-reader.ts';
 import { hasHiddenRowids, mayReferTo } from '../load/rowids.ts';
 import { columnNames, countRows } from '../load/tables.ts';
 import type { ShellSession } from '../shell-session.ts';
@@ -48,7 +48,7 @@ interface SchemaObject {
 /** Writes a database as SQL in the format of sqlite3's `.dump`, so that both sqlite3 and this shell can load it. */
 class Dump {
   readonly #session: ShellSession;
-  readonly #connection: DatabaseConnection;
+  readonly #connection: RowReader;
   readonly #options: ReadonlySet<string>;
   #lines: string[] = [];
   #length = 0;
@@ -58,7 +58,7 @@ class Dump {
   /** For --data-only: the full-text indexes to rebuild once all tables have their rows. */
   readonly #rebuilt: string[] = [];
 
-  constructor(session: ShellSession, connection: DatabaseConnection, options: ReadonlySet<string>) {
+  constructor(session: ShellSession, connection: RowReader, options: ReadonlySet<string>) {
     this.#session = session;
     this.#connection = connection;
     this.#options = options;
@@ -262,7 +262,7 @@ async function dump(session: ShellSession, words: readonly string[]): Promise<vo
   const unknown = [...options].find((word) => !OPTIONS.includes(word));
   if (unknown !== undefined)
     throw new UsageError(`.dump has no option ${unknown}; usage: .dump ${USAGE}`);
-  const connection = await session.connection();
+  const connection = await session.reader();
   // Read in one transaction, so that all tables are from the same moment.
   const isOpen = connection.inTransaction;
   if (!isOpen) await connection.execute('BEGIN');

@@ -2,6 +2,7 @@ import { quoteText } from '../../../common/sql/index.ts';
 import { RESERVED_PREFIX } from '../../../migrations/index.ts';
 import { missingDatabaseHint } from '../../database-hints.ts';
 import { formatTable } from '../../tables/format-table.ts';
+import { BackupConnection } from '../backup-connection.ts';
 import type { ShellSession } from '../shell-session.ts';
 import type { ShellCommands } from './shell-command.ts';
 
@@ -37,8 +38,8 @@ export const SCHEMA_COMMANDS: ShellCommands = {
         `SELECT name, type FROM sqlite_schema WHERE type IN ('table', 'view') AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\' AND ${matching(pattern)} ORDER BY name`,
       );
       session.output.show(found);
-      const missing =
-        found.rows.length === 0 ? await missingDatabaseHint(session.database) : undefined;
+      if (found.rows.length > 0 || session.source instanceof BackupConnection) return;
+      const missing = await missingDatabaseHint(session.source);
       if (missing !== undefined) console.error(missing);
     },
   },

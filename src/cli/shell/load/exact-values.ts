@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
-import type { Executor } from '../../../client/index.ts';
 import { isBytes, type Value } from '../../../common/base/index.ts';
 import { formatBlob, quoteIdentifier, sqlValue } from '../../../common/sql/index.ts';
+import type { Queries } from './row-reader.ts';
 
 /*
  * SQLite stores any bytes as a string, and old files often contain Latin-1. The client decodes strings as UTF-8, which
@@ -12,7 +12,7 @@ const TEXT_MARK = 't';
 
 /** Yields each row of a table as SQL, in parentheses. `columns` are quoted. The rows are in the order of `rowid`, if given. */
 export async function* literalRows(
-  connection: Executor,
+  connection: Queries,
   table: string,
   columns: readonly string[],
   {

@@ -1,11 +1,8 @@
-import {
-  type DatabaseConnection,
-  type Executor,
-  writeShadowTables,
-} from '../../../client/index.ts';
+import { type DatabaseConnection, writeShadowTables } from '../../../client/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
 import { fts5Option, plainIdentifier, ROWID_NAMES, sameName } from '../../../common/sql/index.ts';
 import type { ExternalIndex } from '../../../host/index.ts';
+import type { Queries } from './row-reader.ts';
 import type { KeptRowids } from './rowids.ts';
 import { columnNames, contentTables, countRows } from './tables.ts';
 
@@ -23,7 +20,7 @@ export function fts5Command(
 
 /** Returns the number of rows in a full-text index; undefined if the index keeps no list of them. */
 export async function indexedRows(
-  connection: Executor,
+  connection: Queries,
   name: string,
   create: string,
 ): Promise<number | undefined> {
@@ -34,7 +31,7 @@ export async function indexedRows(
 
 /** Returns the columns of an index that its content table lacks. Only triggers can fill them, so 'rebuild' fails. */
 export async function computedColumns(
-  connection: Executor,
+  connection: Queries,
   index: string,
   content: string,
 ): Promise<string[]> {
@@ -43,14 +40,14 @@ export async function computedColumns(
   return columns.filter((column) => !known.some((each) => sameName(each, column)));
 }
 
-async function readableColumns(connection: Executor, table: string): Promise<string[]> {
+async function readableColumns(connection: Queries, table: string): Promise<string[]> {
   const sql = 'SELECT name FROM pragma_table_xinfo(?)';
   return (await connection.query<{ name: string }>(sql, [table])).map(({ name }) => name);
 }
 
 /** Whether the numbers in a dumped index still stand for the same rows. A contentless index may refer to any table. */
 export async function keepsNumbers(
-  connection: Executor,
+  connection: Queries,
   { content, key }: ExternalIndex,
   rowids: KeptRowids,
 ): Promise<boolean> {

@@ -1,4 +1,3 @@
-import type { Executor } from '../../../client/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
 import {
   foldCase,
@@ -8,6 +7,7 @@ import {
   ROWID_NAMES,
   sameName,
 } from '../../../common/sql/index.ts';
+import type { Queries } from './row-reader.ts';
 import { contentTables } from './tables.ts';
 
 /** Finds an ordinary table with rowids, unless it has an INTEGER PRIMARY KEY. Any other primary key has an index. */
@@ -16,13 +16,13 @@ const HIDDEN_ROWID = `SELECT 1 FROM pragma_table_list(?1) WHERE schema = 'main' 
     OR EXISTS (SELECT 1 FROM pragma_index_list(?1) WHERE origin = 'pk'))`;
 
 /** Whether a table has rowids that none of its columns holds, so that a dump loses them unless it names them. */
-export async function hasHiddenRowids(connection: Executor, table: string): Promise<boolean> {
+export async function hasHiddenRowids(connection: Queries, table: string): Promise<boolean> {
   return (await connection.first(HIDDEN_ROWID, [table])) !== undefined;
 }
 
 /** Whether a virtual table may refer to the rows of a table by their `rowid`: it names that table, or has one of the numbers. */
 export async function mayReferTo(
-  connection: Executor,
+  connection: Queries,
   virtual: { readonly name: string; readonly sql: string },
   table: string,
   rowid: string,
@@ -63,7 +63,7 @@ export class KeptRowids {
 
   /** Whether these tables have kept their rowids. Default: all that the dump has filled. */
   async areKept(
-    connection: Executor,
+    connection: Queries,
     tables: Iterable<string> = this.#filled.keys(),
   ): Promise<boolean> {
     for (const table of tables) {

@@ -1,10 +1,10 @@
 import { closeSync, openSync } from 'node:fs';
-import type { ResultSet } from '../../../client/index.ts';
 import { UsageError } from '../../../settings/index.ts';
 import { formatTable } from '../../tables/format-table.ts';
 import { TABLE_MODES, type TableMode, type TableOptions } from '../../tables/table-options.ts';
 import { fileFailure, writeAll } from '../../terminal/output.ts';
 import { ProgressLine } from '../../terminal/progress-line.ts';
+import type { Rows } from '../load/row-reader.ts';
 
 /** Number of rows that are formatted at a time, in modes where column widths do not depend on all rows. */
 const GROUP_ROWS = 5_000;
@@ -42,21 +42,46 @@ export class Output {
   }
 
   /** Prints a statement's result. Prints nothing for a statement without result columns. */
-  show({ columns, rows }: Pick<ResultSet, 'columns' | 'rows'>): void {
-    if (columns.length === 0) return;
+  show(result: Rows): void {
+    if (result.columns.length === 0) return;
+    this.#showRows(result, true);
+    this.endOnce();
+  }
+
+  /** Like `show`, for a result that arrives in parts. Only the modes that need all rows at once keep them in memory. */
+  async showParts(parts: AsyncIterable<Rows>): Promise<void> {
+    const held: Rows[] = [];
+    let hasBegun = false;
+    for await (const part of parts) {
+      if (!ROW_BY_ROW.has(this.#options.mode) || part.columns.length === 0) held.push(part);
+      else this.#showRows(part, !hasBegun);
+      hasBegun = true;
+    }
+    if (held.length === 0) this.endOnce();
+    else this.show({ columns: held[0].columns, rows: held.flatMap(({ rows }) => rows) });
+  }
+
+  get #options(): TableOptions {
     const isForSpreadsheet =
       this.#file?.isForSpreadsheet === true || this.settings.isForSpreadsheet;
     const mode = isForSpreadsheet ? 'csv' : this.settings.mode;
-    const options = { ...this.settings, mode, isForSpreadsheet };
+    return { ...this.settings, mode, isForSpreadsheet };
+  }
+
+  #showRows({ columns, rows }: Rows, isFirstPart: boolean): void {
+    const options = this.#options;
     const size = ROW_BY_ROW.has(options.mode) ? GROUP_ROWS : Math.max(1, rows.length);
     for (let at = 0; at === 0 || at < rows.length; at += size) {
       const values = rows.slice(at, at + size).map((row) => [...row]);
-      const headers = at === 0 ? options.headers : false;
-      const text = formatTable(columns, values, { ...options, headers });
+      // In the mode 'insert', the header is the list of columns that each statement has.
+      const hasHeader = (isFirstPart && at === 0) || options.mode === 'insert';
+      const text = formatTable(columns, values, {
+        ...options,
+        headers: hasHeader && options.headers,
+      });
       const isNothing = text === '' && values.length === 0;
       if (!isNothing) this.#write(`${text}${options.rowSeparator ?? '\n'}`);
     }
-    this.endOnce();
   }
 
   line(text: string): void {

@@ -159,7 +159,8 @@ export type KnownErrorCode =
   | 'MESSAGE_TOO_LARGE'
   // The transaction changed more than `transactionBytes`, or more than `singleEntryBytes` in a
   // [mixed cluster](docs/reference/earlier-builds.md#restrictions-in-a-mixed-cluster). Split it into smaller
-  // transactions.
+  // transactions. For [a restore or copy](docs/operate/restore-a-database.md#large-databases) and for
+  // [VACUUM](docs/operate/free-disk-space.md), which cannot be split, the message names another way.
   | 'TX_TOO_LARGE'
   // The result of RETURNING, or of a query inside a write transaction, is larger than `bufferedResultBytes`. Read the
   // rows outside the transaction. Any query also fails with this code if one of its rows is larger than 128 MiB. The

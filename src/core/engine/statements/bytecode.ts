@@ -111,6 +111,13 @@ export function bytecodeOutlineOf(on: PlainConnection, sql: string): string[] {
   );
 }
 
+/** Whether a statement rewrites the main database, unlike VACUUM INTO or that of another schema. Throws SQLite's errors. */
+export function vacuumsMain(on: PlainConnection, sql: string): boolean {
+  return listingOf(on, sql, 'names-and-texts').some(
+    ([opcode, schema, into]) => opcode === 'Vacuum' && Number(schema) === 0 && Number(into) === 0,
+  );
+}
+
 /**
  * Returns the tables from which a statement may delete rows, also through a trigger or a foreign key. Unlike the authorizer,
  * the program shows what REPLACE deletes. Throws SQLite's errors.

@@ -137,7 +137,7 @@ function checkWrittenPages({ members }: MachineParts, pages: number): void {
   if (pages * PAGE_SIZE_BYTES <= members.transactionBytes) return;
   throw new QuorateError(
     'TX_TOO_LARGE',
-    `a restore runs as a single transaction, and ${members.tooLarge}`,
+    `a restore or copy runs as a single transaction, and ${members.tooLarge}`,
   );
 }
 
