@@ -11,7 +11,13 @@ import { AccessRefused } from '../storage/unreadable.ts';
 import { NO_LINE, NONE_RECORDED } from './absent.ts';
 import type { ClaimResult, Claims } from './claims.ts';
 import { proveLine } from './folder-proof.ts';
-import { type HistoryVerdict, judgeHistory } from './history-verdict.ts';
+import {
+  type ComparedEnd,
+  type HistoryAnswers,
+  type HistoryMemory,
+  type HistoryVerdict,
+  judgeHistory,
+} from './history-verdict.ts';
 import type { LogVerdict } from './log-supervisor.ts';
 import { type BackupContext, stagingKey } from './make-backup.ts';
 
@@ -36,6 +42,13 @@ export interface ChosenLine {
   readonly isNew: boolean;
   /** True if the backups and the log before it are known to be of this history. */
   readonly isContinued: boolean;
+}
+
+/** A verdict, with the comparisons and the memory that have led to it. */
+interface Judgement {
+  readonly verdict: HistoryVerdict;
+  readonly ends: readonly ComparedEnd[];
+  readonly memory: HistoryMemory;
 }
 
 function proves(report: BackupReport | undefined, line: string): boolean {
@@ -102,15 +115,17 @@ export class HistoryCheck {
     });
     const folders = listed ?? [];
     const deadline = clock.now() + BEHIND_MS;
-    let verdict = await this.#judge(folders, cluster, last?.name, signal);
-    while (verdict === 'pending') {
+    let judged = await this.#judge(folders, cluster, last?.name, signal);
+    while (judged.verdict === 'pending') {
       if (clock.now() > deadline) throw new QuorateError('TIMEOUT', BEHIND);
       await sleep(clock, BEHIND_POLL_MS, signal);
-      verdict = await this.#judge(folders, cluster, last?.name, signal);
+      judged = await this.#judge(folders, cluster, last?.name, signal);
     }
+    const { verdict, ends, memory } = judged;
     if (verdict === 'unproven') {
-      if (await this.#isProvenElsewhere(cluster, last?.name, signal)) this.#proven = cluster;
-      else this.#foreign = cluster;
+      const hasAnyProof = await this.#isProvenElsewhere(cluster, last?.name, signal);
+      if (hasAnyProof) this.#proven = cluster;
+      this.#decide(cluster, ends, memory, { hasAnyProof });
     }
     if (this.#foreign !== cluster) {
       const isNew = last !== undefined && parseBackupName(last.name)?.cluster !== cluster;
@@ -145,7 +160,8 @@ export class HistoryCheck {
       if (clock.now() > deadline) break;
       await sleep(clock, BEHIND_POLL_MS, signal);
     }
-    return (await this.#judge(await this.#folders(signal), line, recorded, signal)) === 'own';
+    const { verdict } = await this.#judge(await this.#folders(signal), line, recorded, signal);
+    return verdict === 'own';
   }
 
   /** Throws ABORTED if the line has turned out to be foreign, as after a revert to the memory of a half-made backup. */
@@ -176,7 +192,7 @@ export class HistoryCheck {
   /** Judges the line of the backup that the cluster has recorded as its newest. */
   async judgeLineOf(recorded: string, signal: AbortSignal): Promise<LogVerdict> {
     const line = parseBackupName(recorded)?.cluster ?? NO_LINE;
-    const verdict = await this.#judge(await this.#folders(signal), line, recorded, signal);
+    const { verdict } = await this.#judge(await this.#folders(signal), line, recorded, signal);
     return verdict === 'unproven' ? 'unknown' : verdict;
   }
 
@@ -186,29 +202,48 @@ export class HistoryCheck {
     line: string,
     recorded: string | undefined,
     signal: AbortSignal,
-  ): Promise<HistoryVerdict> {
-    if (await this.#isSuperseded(folders, line, signal)) this.#foreign = line;
-    if (this.#foreign === line) return 'foreign';
+  ): Promise<Judgement> {
+    const isSuperseded = await this.#isSuperseded(folders, line, signal);
+    // A line that is foreign stays so, and needs no comparison.
+    const early = this.#decide(line, [], this.#memoryOf(line, recorded), { isSuperseded });
+    if (this.#foreign === line) return { ...early, verdict: 'foreign' };
     const all = foldersOfCluster(folders, line);
     const known = all.find(({ name }) => name === recorded);
     const newest = parseBackupName(recorded ?? NONE_RECORDED);
     const ends = await proveLine(this.#context, all, known, recorded, signal);
     for (const { recoveredAt } of ends) this.#recoveredAt = recoveredAt ?? this.#recoveredAt;
-    let verdict = judgeHistory(ends, {
-      isProven: this.#proven === line,
-      recordedIndex: newest?.index ?? 0,
-      recoveredAt: this.#recoveredAt,
-    });
+    const memory = this.#memoryOf(line, recorded);
+    let judged = this.#decide(line, ends, memory);
     const ahead = ends.findLast(({ end, applied }) => applied < end);
-    if (verdict === 'pending' && ahead !== undefined) {
-      // The archive may be ahead of the whole cluster, and not only of this member.
-      if (await this.#claims.endsBefore(ahead.end, signal).catch(() => false)) verdict = 'foreign';
+    if (judged.verdict === 'pending' && ahead !== undefined) {
+      const isClusterBehind = await this.#claims.endsBefore(ahead.end, signal).catch(() => false);
+      judged = this.#decide(line, ends, memory, { isClusterBehind });
     }
-    if (verdict === 'foreign') this.#foreign = line;
+    const { verdict } = judged;
     // A destination that lacks the recorded backup may be a disk that is not mounted yet.
     if (verdict === 'own' && (known !== undefined || newest?.cluster !== line)) this.#proven = line;
     if (verdict !== 'pending' && verdict !== 'unproven') this.#isChecked = true;
-    return verdict;
+    return judged;
+  }
+
+  #memoryOf(line: string, recorded: string | undefined): HistoryMemory {
+    return {
+      isProven: this.#proven === line,
+      recordedIndex: parseBackupName(recorded ?? NONE_RECORDED)?.index ?? 0,
+      recoveredAt: this.#recoveredAt,
+    };
+  }
+
+  /** Asks `judgeHistory`, which alone declares a line foreign, and remembers if it does. */
+  #decide(
+    line: string,
+    ends: readonly ComparedEnd[],
+    memory: HistoryMemory,
+    answers?: HistoryAnswers,
+  ): Judgement {
+    const verdict = judgeHistory(ends, memory, answers);
+    if (verdict === 'foreign') this.#foreign = line;
+    return { verdict, ends, memory };
   }
 
   /** Whether a later line has replaced this one. Any member that has proven the line since its start keeps it in use. */

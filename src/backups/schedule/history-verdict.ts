@@ -28,11 +28,29 @@ export interface HistoryMemory {
   readonly recoveredAt: number;
 }
 
+/** What a member has found out from others. Each answer costs requests, so it is missing until the verdict depends on it. */
+export interface HistoryAnswers {
+  /** True if a later line has replaced this one, by `judgeLines`. */
+  readonly isSuperseded?: boolean;
+  /** True if the log of the whole cluster, and not only of this member, ends before the line does. */
+  readonly isClusterBehind?: boolean;
+  /** Whether any member has found a proof, after all have had the time for it. */
+  readonly hasAnyProof?: boolean;
+}
+
 const WORST_FIRST: readonly HistoryVerdict[] = ['foreign', 'pending', 'unproven', 'unknown'];
 
-export function judgeHistory(ends: readonly ComparedEnd[], memory: HistoryMemory): HistoryVerdict {
+export function judgeHistory(
+  ends: readonly ComparedEnd[],
+  memory: HistoryMemory,
+  { isSuperseded, isClusterBehind, hasAnyProof }: HistoryAnswers = {},
+): HistoryVerdict {
+  if (isSuperseded === true) return 'foreign';
   const verdicts = ends.map((end) => judgeEnd(end, memory));
-  return WORST_FIRST.find((each) => verdicts.includes(each)) ?? 'own';
+  const worst = WORST_FIRST.find((each) => verdicts.includes(each)) ?? 'own';
+  if (worst === 'pending' && isClusterBehind === true) return 'foreign';
+  if (worst === 'unproven' && hasAnyProof !== undefined) return hasAnyProof ? 'unknown' : 'foreign';
+  return worst;
 }
 
 function judgeEnd(
