@@ -98,6 +98,7 @@ test('a lost request to join a few parts, or to begin a download, is given up wi
   writeFileSync(join(root, 'parts'), new Uint8Array(17 * 2 ** 20));
   await upload('parts', signal);
   expect(lastLimitMs()).toBeLessThan(60_000);
+  expect(send.mock.lastCall?.[0].limitsSilence).toBe(true);
   await client.download('parts', join(root, 'joined'));
   expect(lastLimitMs()).toBeLessThan(60_000);
 });

@@ -20,9 +20,9 @@ const PARTS_MAX = 1_000;
 /** Time limit for a request and its response. A request with a body also gets the time to send it at 60 KB/s. */
 const REQUEST_MS = 30_000;
 const BYTES_PER_MS = 60;
-/** The server gets the time to join the parts of an upload at 1 MB/s. */
+/** A server that is silent while it joins the parts of an upload gets the time to do so at 1 MB/s. */
 const JOINED_BYTES_PER_MS = 1_000;
-/** Time limit for continuing a download, and the longest one for joining parts. */
+/** Time limit for continuing a download, and the longest silence while parts are joined. */
 const LONG_REQUEST_MS = 300_000;
 /** Time limit for aborting an upload on the server. It is short because the node may be shutting down. */
 const ABORT_UPLOAD_MS = 3_000;
@@ -40,6 +40,8 @@ export interface S3Request {
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal | undefined;
   readonly timeoutMs: number;
+  /** True if `timeoutMs` limits only silence, and so starts again whenever a part of the response arrives. */
+  readonly limitsSilence?: boolean;
   /** True if the body of a successful response is wanted as `stream`, and not as `text`. */
   readonly isStream?: boolean;
 }
@@ -232,6 +234,8 @@ export class S3Client {
       headers: { 'content-type': 'application/xml' },
       signal,
       timeoutMs: Math.min(LONG_REQUEST_MS, REQUEST_MS + size / JOINED_BYTES_PER_MS),
+      // Amazon sends white space for as long as it works.
+      limitsSilence: true,
       isSuccess: hasDocument('CompleteMultipartUploadResult'),
     });
     return unquoted(field(text, 'ETag'));

@@ -25,7 +25,8 @@ export class S3Http implements S3Transport {
   }
 
   async send(request: S3Request): Promise<S3Response> {
-    const { method, key, query, body, headers, signal, isStream, timeoutMs } = request;
+    const { method, key, query, body, headers, signal, isStream, timeoutMs, limitsSilence } =
+      request;
     const { bucketUrl, region } = this.#settings;
     const url = new URL(bucketUrl);
     if (key !== undefined) {
@@ -53,19 +54,48 @@ export class S3Http implements S3Transport {
       sessionToken,
     });
     const signed = await signer.sign();
+    const silence = limitsSilence === true ? silenceLimit(timeoutMs, signal) : undefined;
     const response = await fetch(url, {
       method,
       headers: signed.headers,
       body: body ?? null,
       // A signature is valid for one host only, so redirects are not followed.
       redirect: 'manual',
-      signal: timeLimit(timeoutMs, signal),
+      signal: silence?.signal ?? timeLimit(timeoutMs, signal),
     });
     const answer = { status: response.status, headers: response.headers };
     if (isStream && response.ok) return { ...answer, text: '', stream: response.body ?? undefined };
     const secrets = [secretAccessKey, sessionToken, accessKeyId];
-    return { ...answer, text: await response.text(), secrets };
+    const text = await (silence === undefined ? response.text() : textOf(response, silence));
+    return { ...answer, text, secrets };
   }
+}
+
+interface SilenceLimit {
+  readonly signal: AbortSignal;
+  restart(): void;
+}
+
+/** Like `timeLimit`, but the time can be started again. */
+function silenceLimit(ms: number, signal: AbortSignal | undefined): SilenceLimit {
+  const limit = new AbortController();
+  const abort = (): void =>
+    limit.abort(new Error(`the server was silent for ${Math.round(ms / 1000)} s`));
+  const timer = setTimeout(abort, ms).unref();
+  return {
+    signal: signal === undefined ? limit.signal : AbortSignal.any([signal, limit.signal]),
+    restart: () => void timer.refresh(),
+  };
+}
+
+async function textOf({ body }: Response, silence: SilenceLimit): Promise<string> {
+  const chunks: Uint8Array[] = [];
+  silence.restart();
+  for await (const chunk of body ?? []) {
+    chunks.push(chunk);
+    silence.restart();
+  }
+  return new TextDecoder().decode(Buffer.concat(chunks));
 }
 
 /**
