@@ -84,7 +84,7 @@ groups:
       - alert: QuorateNoBackup
         expr: quorate_backup_failing == 1
         for: 15m
-        annotations: { summary: 'a scheduled backup has failed, or no backup has finished for two backup intervals', see: 'operate/check-backups.md' }
+        annotations: { summary: 'a scheduled backup has failed, or no backup has finished for two backup intervals (two weeks with auto)', see: 'operate/check-backups.md' }
       - alert: QuorateDatabaseDamaged
         expr: max by (job) (quorate_backup_damaged_databases) > 0
         annotations: { summary: 'a database in the newest backup fails its integrity check: run quorate status to see which one', see: 'operate/check-backups.md' }

@@ -1,4 +1,4 @@
-# Three nodes with an encrypted volume each, and hourly backups. README.md shows how to create the secrets that they need.
+# Three nodes with an encrypted volume each, and 30 days of backups. README.md shows how to create the secrets that they need.
 apiVersion: v1
 kind: Service
 metadata:
@@ -94,7 +94,8 @@ spec:
             # The Service picks a pod for each connection, but a transaction must continue on the pod where it began.
             - --http-url=https://$(POD).quorate.$(NAMESPACE).svc:8080
             - --http-token-file=/secret/tokens
-            - --backup-every=1h
+            - --backup-every=auto
+            - --keep=30d
             - --backup-to=$(BACKUP_TO)
             - --backup-key-file=/secret/backup.key
           ports:

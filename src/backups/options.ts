@@ -7,18 +7,22 @@ export interface BackupSchedule {
   /**
    * One backup is made in each period of this length, as soon as it begins. Periods are counted from 1970 in UTC: with
    * 3 600 000 they begin on the hour. At least 1000.
+   *
+   * With 'auto', a backup is made when the log archived since the last one is half as large as that backup: at most
+   * once an hour, and at least once a week. It cannot be combined with `log: false`.
    */
-  readonly everyMs: number;
+  readonly everyMs: number | 'auto';
   /**
    * The backup destination: a directory or 's3://BUCKET/PREFIX'. Use the same destination on all members. Each backup
    * is made by one of them. Nodes that find backups of their own there refuse to create an empty cluster.
    */
   readonly to: string;
   /**
-   * Number of this cluster's backups to keep. Older ones are removed after each new backup. Default 24. With 'all', no
-   * backup is ever removed, as a bucket with lifecycle rules or object lock may require.
+   * Number of this cluster's backups to keep. Older ones are removed after each new backup. Default 24. A period such
+   * as '30d' keeps what is needed to restore any time in it. With 'all', no backup is ever removed, as a bucket with
+   * lifecycle rules or object lock may require.
    */
-  readonly keep?: number | 'all' | undefined;
+  readonly keep?: number | 'all' | `${number}${'s' | 'm' | 'h' | 'd'}` | undefined;
   /**
    * Whether the Raft log is also archived to `to`, every 5 seconds. This allows point-in-time recovery to any moment
    * since the oldest backup, and losing all members loses only the last few seconds. Default true.

@@ -1,5 +1,5 @@
 import type { StatusReport } from '../client/index.ts';
-import { namesText, type Terms } from '../common/base/index.ts';
+import { durationText, namesText, type Terms } from '../common/base/index.ts';
 
 type States = readonly Pick<StatusReport, 'backup'>[];
 
@@ -20,7 +20,7 @@ export function lacksNewestKey(states: States, newest: string): boolean {
 }
 
 /**
- * Returns warnings about what the backups cannot bring back. A damaged database is no failure of the cluster: one tenant
+ * Returns warnings about slow backups, and what they cannot bring back. A damaged database is no failure of the cluster: one tenant
  * can cause it, and must not stop the procedures that wait for a healthy cluster.
  */
 export function backupWarnings(states: States, newest: string, terms: Terms): readonly string[] {
@@ -38,6 +38,11 @@ export function backupWarnings(states: States, newest: string, terms: Terms): re
   for (const line of new Set(current.flatMap(({ backup }) => backup?.retiredLinesInUse ?? []))) {
     warnings.push(
       `the line ${line} of backups was retired, but a cluster may have written to it since, so its backups are not deleted. When that cluster has stopped, repeat quorate lines keep`,
+    );
+  }
+  for (const { tookMs, intervalMs } of current.flatMap(({ backup }) => backup?.slow ?? [])) {
+    warnings.push(
+      `the newest backup took ${Math.ceil(tookMs / 1_000)} s, which is more than half of the ${durationText(intervalMs)} between two backups, so a member is busy with backups most of the time. Use a faster destination. If the interval is fixed, make it longer, or set ${terms.setting('--backup-every', 'auto')}: the archived log saves the writes in between`,
     );
   }
   const damaged = [...new Set(current.flatMap(({ backup }) => backup?.damaged ?? []))].sort();

@@ -60,6 +60,12 @@ test.each<[Options, string[]]>([
   expect(differing({ backup: BACKUP }, {}, options)).toEqual(flags);
 });
 
+test('periods to keep differ by their length, and not by their unit', () => {
+  const backup = { ...BACKUP, everyMs: 'auto', keep: '30d' } as const;
+  expect(differing({ backup }, {}, { backup: { ...backup, keep: '720h' } })).toEqual([]);
+  expect(differing({ backup }, {}, { backup: BACKUP })).toEqual(['--backup-every', '--keep']);
+});
+
 test('explicit defaults, ignored limits and the options of a single host are no difference', () => {
   const defaults: Options = {
     acceptTokens: false,

@@ -55,7 +55,8 @@ describe.each(quantities)('$title', ({ title, command, name, placeholder, declar
   });
 
   test('its help and its error show the valid forms', () => {
-    expect(placeholder).toBe(KINDS[declared.kind].placeholder);
+    const word = declared.word === undefined ? [] : [declared.word];
+    expect(placeholder.split('|')).toEqual([KINDS[declared.kind].placeholder, ...word]);
     const forms = isDuration ? '500ms, 30s, 5m, 1h' : '64KiB, 512MiB';
     const help = commandHelp(command, true).replaceAll(/\s+/g, ' ');
     expect(help).toContain(forms);

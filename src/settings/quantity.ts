@@ -6,6 +6,8 @@ export interface Quantity {
   readonly help: string;
   /** The unit of a number that has none. If unset, a unit is required. Scripts rely on it, so it must never change. */
   readonly bareUnit?: keyof typeof BARE_UNITS | undefined;
+  /** A word that the option takes as well. Its reader looks for that first. */
+  readonly word?: string;
   /** Bounds, in milliseconds or bytes. */
   readonly min: number;
   readonly max?: number;
@@ -82,11 +84,12 @@ export function bareUnitNote({ bareUnit }: Quantity): string {
 
 /** Returns the error message for an invalid value of `option`. It shows the bounds and the valid forms. */
 export function invalidQuantity(quantity: Quantity, option: string, text: string): string {
-  const { kind, bareUnit, min, max } = quantity;
+  const { kind, bareUnit, word, min, max } = quantity;
   const bare = bareUnit === undefined ? '' : `a whole number of ${BARE_UNITS[bareUnit].name} or `;
   const forms = `${bare}a ${kind} with a unit (such as ${KINDS[kind].examples})`;
   const lowest = formatQuantity(kind, min);
   const range =
     max === undefined ? `at least ${lowest}` : `between ${lowest} and ${formatQuantity(kind, max)}`;
-  return `${option} must be ${forms}, and ${range}, not "${text}"`;
+  const other = word === undefined ? '' : `, or ${word}`;
+  return `${option} must be ${forms}, and ${range}${other}, not "${text}"`;
 }

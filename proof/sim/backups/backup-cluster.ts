@@ -1,4 +1,3 @@
-import { MANIFEST, parseManifest } from '../../../src/backups/index.ts';
 import type { Client } from '../../../src/client/index.ts';
 import {
   fillRandom,
@@ -11,7 +10,8 @@ import { rebuildCluster } from '../../../src/core/offline/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { expectQuorateError } from '../workloads/index.ts';
 import type { World } from '../world/world.ts';
-import { hasDecision, SimulatedBucket } from './bucket.ts';
+import { SimulatedBucket } from './bucket.ts';
+import { Leftovers } from './leftovers.ts';
 import { BackupMember, type BackupSetting } from './member.ts';
 import { type AcknowledgedWrite, BackupPromises } from './promises.ts';
 
@@ -262,67 +262,11 @@ export class BackupCluster {
     return folders;
   }
 
-  /** A backup whose database somebody has deleted or truncated does not count, and stays until `keep` later ones exist. */
-  #isKeptAsDamaged(name: string): boolean {
-    const { objects } = this.bucket;
-    const damaged = this.promises.damaged.get(name);
-    if (!damaged?.endsWith('.sqlite')) return false;
-    const text = Buffer.from(must(objects.get(`${name}/${MANIFEST}`))).toString();
-    const { cluster, index, databases } = parseManifest(text, name);
-    const { bytes } = must(databases.find(({ file }) => file === damaged));
-    if (objects.get(`${name}/${damaged}`)?.length === bytes) return false;
-    const later = [...this.folders].filter(([other, files]) => {
-      const backup = must(parseBackupName(other));
-      return files.includes(MANIFEST) && backup.cluster === cluster && backup.index > index;
-    });
-    return later.length < Number(this.#plan.schedule.keep);
-  }
-
-  /** Whether an earlier backup of an abandoned line has log beyond all later ones, and so the only copy of some writes. */
-  #hasEndOfAbandonedLine(name: string): boolean {
-    const { cluster, index } = must(parseBackupName(name));
-    if (cluster === parseBackupName(this.promises.newest ?? name)?.cluster) return false;
-    const endOf = (folder: string): number =>
-      Math.max(
-        0,
-        ...must(this.folders.get(folder)).map((file) =>
-          Number(/^log-\d+-(\d+)-/.exec(file)?.[1] ?? 0),
-        ),
-      );
-    const later = [...this.folders.keys()].flatMap((folder) => {
-      const backup = must(parseBackupName(folder));
-      return backup.cluster === cluster && backup.index > index
-        ? [Math.max(backup.index, endOf(folder))]
-        : [];
-    });
-    return later.length > 0 && endOf(name) > Math.max(...later);
-  }
-
-  /**
-   * TIDY: within `limitMs`, no more backups are left than are to be kept. With `isStrict`, nothing else is left either,
-   * which takes a new backup after the last fault.
-   */
+  /** TIDY: within `limitMs`, nothing is left that should be gone. See `Leftovers.describe` for `isStrict`. */
   async expectTidy(limitMs: number, isStrict: boolean): Promise<void> {
-    const untidy = (): string => {
-      const folders = [...this.folders];
-      const whole = folders.filter(([, files]) => files.includes(MANIFEST));
-      // Abandoned lines keep their backups until scheduled ones have replaced them.
-      // After a decision, the past of the kept line has a share of its own, beside the other lines.
-      const shares = hasDecision(this.bucket.objects) ? 3 : Math.min(2, this.lines.size);
-      const allowed = (isStrict ? 1 : shares) * Number(this.#plan.schedule.keep);
-      const counted = whole.filter(
-        ([name]) => !this.#isKeptAsDamaged(name) && !this.#hasEndOfAbandonedLine(name),
-      );
-      if (counted.length > allowed) return `${counted.length} backups`;
-      // Without its manifest, nothing shows that the copy of a deleted database is ours to remove.
-      const isUnlisted = ([name, files]: (typeof folders)[number]): boolean =>
-        this.promises.damaged.get(name) === MANIFEST &&
-        files.every((file) => file.startsWith('tenant-'));
-      const rest =
-        isStrict && folders.find((folder) => !whole.includes(folder) && !isUnlisted(folder));
-      if (rest) return `${rest[0]} with ${rest[1]}`;
-      return this.members.flatMap(({ staged }) => [...staged.keys()]).join();
-    };
+    const untidy = (): string =>
+      new Leftovers(this, this.#plan.schedule).describe(isStrict) ||
+      this.members.flatMap(({ staged }) => [...staged.keys()]).join();
     if (!(await this.until(() => untidy() === '', limitMs)))
       throw new Violation('TIDY', `left in the end: ${untidy()}`);
     const lost = FOREIGN.find((key) => !this.bucket.objects.has(key));

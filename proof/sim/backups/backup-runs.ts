@@ -6,8 +6,10 @@ import { type Platform, streamOf, World } from '../world/world.ts';
 import { type AbandonedHistory, BackupCluster } from './backup-cluster.ts';
 import { type CallFault, DAMAGES, type Damage, FULL } from './bucket.ts';
 import { damageFile, TARGETS, type Target } from './damaged-files.ts';
+import { type DrawnSchedule, drawSchedule } from './drawn-schedule.ts';
 import { Drill, type DrillPlan } from './drill.ts';
-import type { BackupMember } from './member.ts';
+import { SPARE_INTERVALS } from './kept-period.ts';
+import { AUTO_INTERVALS, type BackupMember } from './member.ts';
 import {
   daysKeptAfter,
   freezeBackups,
@@ -99,6 +101,8 @@ export interface BackupRunOptions extends Platform {
   readonly formats?: FormatPlan;
   /** If true, nodes compact their logs as late as real ones, so that a short outage leaves no gap in the archive. */
   readonly keepsLog?: boolean;
+  /** If true, the seed draws neither `auto` nor a period to keep, so that a recorded seed repeats its run. */
+  readonly hasFixedSchedule?: boolean;
   readonly trace?: ((line: string) => void) | undefined;
 }
 
@@ -169,6 +173,8 @@ class BackupRun {
   readonly #world: World;
   readonly #random: Random;
   readonly #cluster: BackupCluster;
+  readonly #drawn: DrawnSchedule | undefined;
+  /** The longest time between two scheduled backups. */
   readonly #everyMs: number;
   readonly #keep: number;
   readonly #abandoned: readonly AbandonedHistory[];
@@ -189,12 +195,14 @@ class BackupRun {
     this.#twin = () => new BackupRun(options, seed, [], given);
     this.#random = streamOf(seed, 'backup faults');
     this.#world = worldOf(options, seed, given?.nodes ?? this.#pick([1, 3, 3]));
-    this.#everyMs = given?.everyMs ?? this.#pick([30_000, 60_000, DAY_MS]);
+    this.#drawn = given || options.hasFixedSchedule ? undefined : drawSchedule(seed);
+    const everyMs = this.#drawn?.everyMs ?? given?.everyMs ?? this.#pick([30_000, 60_000, DAY_MS]);
+    this.#everyMs = everyMs === 'auto' ? AUTO_INTERVALS.longestMs : everyMs;
     this.#keep = this.#pick([1, 1, 2, 4]);
     const schedule = {
-      everyMs: this.#everyMs,
+      everyMs,
       to: 's3://bucket',
-      keep: this.#keep,
+      keep: this.#drawn?.keep ?? this.#keep,
       encryptionKey: this.#pick([undefined, undefined, KEY]),
     };
     this.#cluster = new BackupCluster(this.#world, {
@@ -236,10 +244,11 @@ class BackupRun {
     const isFrequent = this.#everyMs < DAY_MS;
     // An abandoned line stays until the new one has `keep` scheduled backups.
     const periods = cluster.lines.size > 1 ? this.#keep : 1;
-    await cluster.expectTidy(
-      HEAL_MS + (isFrequent ? periods * this.#everyMs : HEAL_MS),
-      isFrequent,
-    );
+    const { period } = cluster.promises;
+    const keptMs = period
+      ? period.periodMs + SPARE_INTERVALS * this.#everyMs
+      : periods * this.#everyMs;
+    await cluster.expectTidy(HEAL_MS + (isFrequent ? keptMs : HEAL_MS), isFrequent);
     if (await cluster.until(() => cluster.problems.length > 0, CALM_MS))
       throw new Violation('LAG', `a false alarm: ${cluster.problems[0]}`);
     const { writes, restores, excused, moments: timedRestores } = cluster.promises;
@@ -261,7 +270,14 @@ class BackupRun {
     await this.#cluster.advance(this.#random.float() * 25_000);
   }
 
+  /** A run with `auto` or a period to keep always meets a wrong clock. */
   #drawFaults(): readonly Fault[] {
+    const faults = this.#drawAnyFaults();
+    const hasEnough = this.#drawn === undefined || faults.includes('wrong-clock');
+    return hasEnough ? faults : faults.with(1, 'wrong-clock');
+  }
+
+  #drawAnyFaults(): readonly Fault[] {
     if (this.#hasDrill)
       return [this.#pick(DRILL_NAMES), this.#pick(FAULTS), this.#pick(['cold-storage', 'idle'])];
     if (!this.#hasOperations) return Array.from({ length: ROUNDS }, () => this.#pick(FAULTS));

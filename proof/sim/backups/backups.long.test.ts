@@ -25,6 +25,7 @@ const module = loadSqlite();
 const tools = new RealTools(module);
 const trace = process.env.BACKUP_TRACE ? (line: string) => console.log(line) : undefined;
 const options = { module, hash: sha256, turn, tools, trace };
+const recorded = { ...options, hasFixedSchedule: true };
 
 afterAll(() => tools.close());
 
@@ -35,7 +36,7 @@ function failure(run: string): (cause: unknown) => never {
 }
 
 test(
-  'seeds: backups keep their promises under faults (SAVED, LAG, KEPT, TIDY, GAP, INTACT, WHEN, LINE, NEWEST, FINAL)',
+  'seeds: backups keep their promises under faults (SAVED, LAG, KEPT, TIDY, GAP, INTACT, WHEN, LINE, NEWEST, FINAL, PERIOD)',
   async () => {
     const quiet: number[] = [];
     const failed: string[] = [];
@@ -190,7 +191,7 @@ test.each([
 ])(
   'a recorded seed: %s',
   async (_, seed) => {
-    expect((await runBackupSeed(options, seed)).restores).toBeGreaterThan(5);
+    expect((await runBackupSeed(recorded, seed)).restores).toBeGreaterThan(5);
   },
   LIMIT_MS,
 );
@@ -198,7 +199,7 @@ test.each([
 test(
   'a known limit: members that could never compare the archive begin a line without a revert (LINE)',
   async () => {
-    await expect(runBackupSeed(options, 9_840_235)).rejects.toThrow('without a revert');
+    await expect(runBackupSeed(recorded, 9_840_235)).rejects.toThrow('without a revert');
   },
   LIMIT_MS,
 );

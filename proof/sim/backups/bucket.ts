@@ -60,6 +60,8 @@ export class SimulatedBucket {
   hasEmptyPages = false;
   /** Called when an object has been stored. */
   onStored: (key: string) => void = () => undefined;
+  /** Called when a member has deleted an object. */
+  onDeleted: (key: string, bytes: Uint8Array) => void = () => undefined;
   readonly #scheduler: Scheduler;
   readonly #random: Random;
   readonly #uploads = new Map<string, Uint8Array[]>();
@@ -177,9 +179,10 @@ export class SimulatedBucket {
       this.#store(key, body);
       return { ...success(''), headers: new Headers({ etag: must(this.#tags.get(key)) }) };
     }
-    if (method === 'DELETE') this.erase(key);
-    if (method !== 'GET') return success('');
     const object = this.objects.get(key);
+    if (method === 'DELETE') this.erase(key);
+    if (method === 'DELETE' && object !== undefined) this.onDeleted(key, object);
+    if (method !== 'GET') return success('');
     if (object === undefined) return failure(404, 'NoSuchKey');
     if (this.isCold(key)) return failure(403, 'InvalidObjectState');
     if (isStream !== true) return success(Buffer.from(object).toString());

@@ -19,6 +19,9 @@ import type { BackupTools } from './tools.ts';
 /** So small that most databases are uploaded in parts. */
 const PART_BYTES = 20 * 1024;
 
+/** The intervals of `everyMs: 'auto'`, for runs that last minutes. */
+export const AUTO_INTERVALS = { shortestMs: 10_000, longestMs: 40_000 } as const;
+
 /** What all members of a run share. */
 export interface BackupSetting {
   readonly schedule: BackupSchedule;
@@ -75,6 +78,7 @@ export class BackupMember {
     const s3 = { bucket: 'bucket', prefix: '', transport, clock, random, partBytes: PART_BYTES };
     const context: BackupContext = {
       schedule,
+      autoIntervals: AUTO_INTERVALS,
       storage: new S3Storage(schedule, new S3Client(s3), this.#staging(clock)),
       platform: this.#platform(clock),
       client: createClient({ ...started, servers }),

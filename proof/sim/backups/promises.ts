@@ -1,9 +1,16 @@
 import { MANIFEST, parseManifest, type RestoreTarget } from '../../../src/backups/index.ts';
-import { codeOf, ignore, messageOf, parseBackupName } from '../../../src/common/base/index.ts';
+import {
+  codeOf,
+  durationMs,
+  ignore,
+  messageOf,
+  parseBackupName,
+} from '../../../src/common/base/index.ts';
 import type { Node } from '../../../src/core/node/index.ts';
 import { LATE_RUN_MS } from '../../../src/core/offline/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import type { Scheduler } from '../twins/scheduler.ts';
+import { KeptPeriodCheck } from './kept-period.ts';
 import type { BackupMember, BackupSetting } from './member.ts';
 import type { Restored } from './tools.ts';
 
@@ -54,6 +61,8 @@ export class BackupPromises {
   readonly abandoned: (readonly AcknowledgedWrite[])[] = [];
   /** The same for each copy of the cluster that has run beside it. */
   readonly copies: (readonly AcknowledgedWrite[])[] = [];
+  /** Undefined if the cluster keeps a number of backups. */
+  readonly period: KeptPeriodCheck | undefined;
   readonly #setting: BackupSetting;
   readonly #scheduler: Scheduler;
   #restored: { readonly version: number; readonly ids: ReadonlySet<number> | undefined } = {
@@ -68,10 +77,15 @@ export class BackupPromises {
   constructor(setting: BackupSetting, scheduler: Scheduler, fail: (error: Violation) => void) {
     this.#setting = setting;
     this.#scheduler = scheduler;
+    const { keep } = setting.schedule;
+    const periodMs = typeof keep === 'string' ? durationMs(keep) : undefined;
+    this.period =
+      periodMs === undefined ? undefined : new KeptPeriodCheck(setting, scheduler, periodMs);
     setting.bucket.onStored = (key) => {
       this.#everStored.add(key);
       const [folder, file] = key.split('/');
       if (file !== MANIFEST) return;
+      this.period?.notePublished(folder);
       const text = Buffer.from(setting.bucket.objects.get(key) ?? []).toString();
       const lacking = parseManifest(text, key).databases.find(
         (database) => !this.#everStored.has(`${folder}/${database.file}`),
@@ -89,12 +103,14 @@ export class BackupPromises {
   /** Call this when somebody else has deleted or damaged files in these folders. */
   vandalized(folders: Iterable<string>): void {
     for (const folder of folders) this.#vandalized.set(folder, this.#scheduler.wallMs());
+    this.period?.forgetDeleted();
     this.#restored = { version: -1, ids: undefined };
   }
 
   /** Checks the promises that hold at any moment. Simulated time stands still meanwhile. */
   async check(members: readonly BackupMember[]): Promise<void> {
     await this.#restore();
+    await this.period?.check();
     for (const member of members) {
       this.#checkSaved(member);
       this.#checkLag(member);

@@ -309,6 +309,18 @@ export const backups = [
     directed: LOST_REQUEST,
   },
   {
+    name: 'backups-count-a-small-jump-of-the-clock',
+    rule: 'PERIOD',
+    patches: [['backups/schedule/period-verdict.ts', ' - longestMs - secondMs', ' - longestMs']],
+    directed: ['backups/schedule/period-verdict.test.ts', 'whatever the clock does'],
+  },
+  {
+    name: 'backups-count-a-large-jump-of-the-clock',
+    rule: 'PERIOD',
+    patches: [['backups/schedule/period-verdict.ts', ' || stepMs > stepMsMax', '']],
+    directed: ['backups/schedule/period-verdict.test.ts', 'a later wrong date'],
+  },
+  {
     name: 'backups-wait-minutes-to-join-a-few-parts',
     rule: 'LAG',
     patches: [

@@ -1,5 +1,14 @@
-import { DEFAULT_KEEP } from '../../backups/index.ts';
-import { A_FUNCTION, BOOLEAN, durationText, LIMITS, oneWord } from '../../common/base/index.ts';
+import { type BackupSchedule, DEFAULT_KEEP } from '../../backups/index.ts';
+import {
+  A_FUNCTION,
+  BOOLEAN,
+  durationMs,
+  durationText,
+  isPeriod,
+  LIMITS,
+  must,
+  oneWord,
+} from '../../common/base/index.ts';
 import { timersOf } from '../../core/node/index.ts';
 import {
   addressList,
@@ -346,7 +355,7 @@ export const DECLARATIONS: {
     variables: 'need a node',
     replacement: ({ backup }) =>
       backup && {
-        '--backup-every': durationText(backup.everyMs),
+        '--backup-every': intervalText(backup),
         '--backup-to': 'DESTINATION',
         '--backup-log': backup.log === false && 'off',
         '--keep': backup.keep,
@@ -357,9 +366,9 @@ export const DECLARATIONS: {
     // Not every member has to make backups. The destination is left out, since hosts may mount it at different paths.
     shared: ({ backup }) =>
       backup && {
-        '--backup-every': durationText(backup.everyMs),
+        '--backup-every': intervalText(backup),
         '--backup-log': backup.log ?? true,
-        '--keep': backup.keep ?? DEFAULT_KEEP,
+        '--keep': comparableKeep(backup),
         '--backup-key-file': backup.encryptionKey !== undefined,
       },
   },
@@ -369,6 +378,15 @@ export const DECLARATIONS: {
   log: { rule: A_FUNCTION, flags: { logging: LOG_OPTIONS } },
   temporary: { rule: BOOLEAN },
 };
+
+function intervalText({ everyMs }: BackupSchedule): string {
+  return everyMs === 'auto' ? everyMs : durationText(everyMs);
+}
+
+/** Returns the same for 720h as for 30d. */
+function comparableKeep({ keep = DEFAULT_KEEP }: BackupSchedule): number | string {
+  return isPeriod(keep) ? durationText(must(durationMs(keep))) : keep;
+}
 
 /** Reads the options that have a `read`, by default all of them. Throws UsageError. */
 export function readNodeOptions(

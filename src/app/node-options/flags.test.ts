@@ -10,3 +10,9 @@ test.each([
   const options = { dir: 'data', address: '127.0.0.1:9001', backup: { everyMs, to: 'backups' } };
   expect(startFlagsOf(options)).toContain(`--backup-every ${text}`);
 });
+
+test('auto and a period to keep are shown as they are written', () => {
+  const backup = { everyMs: 'auto', to: 'backups', keep: '30d' } as const;
+  const flags = startFlagsOf({ dir: 'data', address: '127.0.0.1:9001', backup });
+  expect(flags).toEqual(expect.arrayContaining(['--backup-every auto', '--keep 30d']));
+});

@@ -137,12 +137,16 @@ describe('backups', () => {
       { everyMs: 5 },
       { everyMs: '1h' },
       { keep: 0 },
+      { keep: '30' },
+      { keep: '0d' },
+      { everyMs: 'auto', log: false },
       { bucket: 'x' },
       { s3: { key: 'x' } },
     ];
     for (const each of wrong) {
       expect(() => check({ ...PLACE, backup: { ...backup, ...each } })).toThrow(/backup\./);
     }
+    check({ ...PLACE, backup: { ...backup, everyMs: 'auto', keep: '30d' } });
     const s3 = { secretAccessKey: ['hidden'] };
     expect(() => check({ ...PLACE, backup: { ...backup, s3 } })).not.toThrow(/hidden/);
     expect(() => check({ ...PLACE, backup: { ...backup, s3 } })).toThrow(/an array/);

@@ -2,6 +2,7 @@ import {
   A_FUNCTION,
   BOOLEAN,
   checkOption,
+  isPeriod,
   LIMITS,
   type OptionRule,
   type OptionRules,
@@ -100,10 +101,14 @@ const CREDENTIALS: OptionRules<NodeCredentials> = {
   tls: DECLARATIONS.tls.rule,
   tokens: HTTP.tokens,
 };
+const INTERVAL = atLeast(1_000, 'a number of milliseconds, 1000 or more');
 const BACKUP: OptionRules<BackupSchedule> = {
-  everyMs: atLeast(1_000, 'a number of milliseconds, 1000 or more'),
+  everyMs: [`${INTERVAL[0]}, or 'auto'`, (value) => value === 'auto' || INTERVAL[1](value)],
   to: ["a directory or 's3://BUCKET/PREFIX'", isNonEmptyString],
-  keep: [`${POSITIVE[0]}, or 'all'`, (value) => value === 'all' || POSITIVE[1](value)],
+  keep: [
+    `${POSITIVE[0]}, a period such as '30d', or 'all'`,
+    (value) => value === 'all' || isPeriod(value) || POSITIVE[1](value),
+  ],
   log: BOOLEAN,
   encryptionKey: KEY,
   s3: ['{ endpoint, region, accessKeyId, secretAccessKey }', isObject],
@@ -140,6 +145,11 @@ export function checkOptionTypes(options: AnyNodeOptions): void {
   if (tls !== undefined) checkTlsOptions(tls);
   if (http !== undefined) checkObject('http.', http, HTTP, ['address']);
   if (backup !== undefined) checkObject('backup.', backup, BACKUP, ['everyMs', 'to']);
+  if (backup?.everyMs === 'auto' && backup.log === false) {
+    throw invalid(
+      "backup.everyMs: 'auto' relies on the archived log, and could lose a week of writes without it: remove backup.log: false, or set an interval such as 3_600_000",
+    );
+  }
   if (backup?.s3 !== undefined) checkObject('backup.s3.', backup.s3, S3);
   // Refuse `undefined` as a value in the option `limits`, because it would overwrite that limit's default.
   checkObject('limits.', limits ?? {}, LIMIT_RULES, Object.keys(limits ?? {}));

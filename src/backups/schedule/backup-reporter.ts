@@ -8,6 +8,7 @@ import type { LogSupervisor } from './log-supervisor.ts';
 import type { BackupContext } from './make-backup.ts';
 import type { Retention } from './retention.ts';
 import { type BackupSurvey, damagedIn } from './survey.ts';
+import { intervalsOf } from './timetable.ts';
 import type { BackupVerifier } from './verifier.ts';
 
 /** The same failure is logged again after this time. */
@@ -44,6 +45,8 @@ export class BackupReporter {
   missingMount = NO_PROBLEM;
   /** Time at which this member became able to make backups; undefined = it is unable, such as without any data. */
   eligibleSince: number | undefined;
+  /** The last backup of this member, if it took more than half of its interval. */
+  #slow: { readonly name: string; readonly slow: BackupReport['slow'] } | undefined;
   // What was last said, so that it is not said again and again.
   #published: BackupReport = { last: NONE_RECORDED, problem: NO_PROBLEM };
   #warned = { problem: NO_PROBLEM, at: 0 };
@@ -81,6 +84,7 @@ export class BackupReporter {
       keepsLog: supervisor !== undefined,
       history: history.stateOf(last),
       ...(takenAfter > 0 && { takenAfter }),
+      ...(this.#slow?.name === last && { slow: this.#slow.slow }),
       ...survey.findings,
       ...lines.findingsAfter(last),
     };
@@ -108,20 +112,22 @@ export class BackupReporter {
    * sign of backup storage that hangs, since the member that makes the backup then waits without an error.
    */
   #lateness(last: string): string {
-    const { storage, schedule } = this.#context;
+    const { storage } = this.#context;
+    const { longestMs } = intervalsOf(this.#context);
     const ableMs = this.#clock.now() - (this.eligibleSince ?? Number.POSITIVE_INFINITY);
-    const lateMs =
-      Math.min(this.#clock.wallMs() - timeOfBackup(last), ableMs) - 2 * schedule.everyMs;
+    const lateMs = Math.min(this.#clock.wallMs() - timeOfBackup(last), ableMs) - 2 * longestMs;
     if (lateMs < LATE_MS) return NO_PROBLEM;
     return `no backup has finished for more than two backup intervals: check that ${storage.url} is reachable and is fast enough`;
   }
 
-  logBackup(made: Manifest, tookMs: number): void {
+  /** Logs a backup that this member has made. `intervalMs` is the time that the schedule leaves for one. */
+  noteBackup(made: Manifest, tookMs: number, intervalMs: number): void {
     const { log } = this.#context;
     const name = backupName(made);
     const bytes = made.databases.reduce((sum, database) => sum + database.bytes, 0);
     const megabytes = Number((bytes / MEGABYTE).toFixed(1));
     const ms = Math.round(tookMs);
+    this.#slow = 2 * ms > intervalMs ? { name, slow: { tookMs: ms, intervalMs } } : undefined;
     const databases = made.databases.length;
     const deletedMeanwhile = made.deleted && namesText(made.deleted);
     log('info', 'backup made', { name, databases, megabytes, ms, deletedMeanwhile });

@@ -253,3 +253,26 @@ test('a backup storage that hangs is reported, and a closing node does not wait 
   const problem = await outcomeOf({ storage, everyMs: 1_000, aheadMs, isProblem: true });
   expect(problem).toContain('no backup has finished');
 });
+
+test('a backup that takes more than half of its interval is reported as slow', async () => {
+  const everyMs = 1_000;
+  let aheadMs = 0;
+  class SlowStorage extends DirectoryStorage {
+    override async stage(key: string): Promise<string> {
+      aheadMs += everyMs;
+      return await super.stage(key);
+    }
+  }
+  await node.database('app').execute('create table if not exists slow (a)');
+  let slow: BackupReport['slow'];
+  await outcomeOf({
+    storage: new SlowStorage(join(root, 'slow')),
+    everyMs,
+    aheadMs: () => aheadMs,
+    isEnd: (report) => {
+      slow ??= report.slow;
+      return slow !== undefined;
+    },
+  });
+  expect(slow?.intervalMs).toBe(everyMs);
+});

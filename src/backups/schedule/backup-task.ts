@@ -33,6 +33,7 @@ import { MountCheck } from './mount-check.ts';
 import { NewestWatch } from './newest-watch.ts';
 import { Retention } from './retention.ts';
 import { BackupSurvey } from './survey.ts';
+import { Timetable } from './timetable.ts';
 import { BackupVerifier } from './verifier.ts';
 
 /** Interval at which a member notes its applied index, updates its status, and looks whether a backup is due. */
@@ -87,6 +88,7 @@ export class BackupTask {
   readonly #options: BackupContext;
   readonly #clock: Clock;
   readonly #claims: Claims;
+  readonly #timetable: Timetable;
   readonly #log: LogSupervisor | undefined;
   readonly #history: HistoryCheck;
   readonly #newest: NewestWatch;
@@ -115,7 +117,7 @@ export class BackupTask {
   #isStagingClean = false;
   /** On a spare, which has no data to back up: when it noticed that no other member makes the scheduled backups. */
   #idleSince: number | undefined;
-  /** Start time of the latest schedule period whose backup is known to be finished, in ms since 1970. */
+  /** Start time of the latest schedule period that is known to need no further backup, in ms since 1970. */
   #donePeriod: number | undefined;
   #maker: Maker = NOBODY;
 
@@ -124,6 +126,7 @@ export class BackupTask {
     this.#options = options;
     this.#clock = platform.clock;
     this.#claims = new Claims(client.database(CLAIMS_DATABASE), String(node.id), node.address);
+    this.#timetable = new Timetable(options, this.#claims);
     const archivedElsewhereUntil = async (): Promise<number | undefined> =>
       (await this.#statusOf(this.#last?.address))?.backup?.loggedTo;
     this.#history = new HistoryCheck(options, this.#claims, () => this.#otherReports());
@@ -198,7 +201,7 @@ export class BackupTask {
    */
   async #backUpIfDue(signal: AbortSignal): Promise<number> {
     const { node, storage, schedule } = this.#options;
-    const { everyMs } = schedule;
+    const everyMs = this.#periodMs;
     if (this.#isNothingDue) {
       this.#setProblem(NO_PROBLEM);
       return this.#untilNext();
@@ -221,8 +224,9 @@ export class BackupTask {
       await this.#claims.recordDestination(storage.url, schedule.s3, signal);
     this.#isDestinationRecorded = true;
     const askedAt = this.#clock.wallMs();
-    const { began: period, now } = await this.#claims.period(everyMs, signal);
+    const { began, now } = await this.#claims.period(everyMs, signal);
     this.#reporter.compareClocks(askedAt, now);
+    const period = await this.#timetable.periodToClaim(began, signal);
     let taken = await this.#claims.take(period, this.#staleClaim(status), signal);
     this.#log?.noteAcknowledged(taken.index, askedAt);
     this.#setLast(taken.last);
@@ -248,7 +252,7 @@ export class BackupTask {
     const isMade = taken.claim.state === 'done';
     if (isMade) {
       this.#failures = 0;
-      this.#donePeriod = period;
+      this.#donePeriod = began;
     }
     if (this.#failures === 0) this.#setProblem(NO_PROBLEM);
     if (isMade && this.#isNothingDue) return this.#untilNext();
@@ -258,8 +262,12 @@ export class BackupTask {
     return last === undefined ? Math.min(WATCH_MS, everyMs) : this.#idleMs;
   }
 
+  get #periodMs(): number {
+    return this.#timetable.intervals.shortestMs;
+  }
+
   get #isNothingDue(): boolean {
-    const { everyMs } = this.#options.schedule;
+    const everyMs = this.#periodMs;
     const isDone = this.#donePeriod === Math.floor(this.#clock.wallMs() / everyMs) * everyMs;
     const isInDoubt = this.#unconfirmedKey !== undefined || this.#unrestorable > this.#takenAfter;
     return isDone && this.#toReplace === undefined && !isInDoubt;
@@ -311,8 +319,8 @@ export class BackupTask {
     const leaders = await this.#statusOf(leader?.address);
     if (leaders === undefined || savedDatabases(leaders).length === 0) return;
     this.#setLast((await this.#claims.state(signal)).last);
-    const isMade =
-      this.#clock.wallMs() - timeOfBackup(this.#lastName) < 2 * this.#options.schedule.everyMs;
+    const { longestMs } = this.#timetable.intervals;
+    const isMade = this.#clock.wallMs() - timeOfBackup(this.#lastName) < 2 * longestMs;
     const now = this.#clock.now();
     this.#idleSince = isMade ? undefined : (this.#idleSince ?? now);
     const problem = now - (this.#idleSince ?? now) > STALE_MS ? NO_BACKUPS : NO_PROBLEM;
@@ -441,12 +449,11 @@ export class BackupTask {
   }
 
   get #idleMs(): number {
-    return Math.min(CHECK_MS, this.#options.schedule.everyMs);
+    return Math.min(CHECK_MS, this.#periodMs);
   }
 
   #untilNext(): number {
-    const { everyMs } = this.#options.schedule;
-    return Math.min(TICK_MS, everyMs - (this.#clock.wallMs() % everyMs));
+    return Math.min(TICK_MS, this.#periodMs - (this.#clock.wallMs() % this.#periodMs));
   }
 
   #observeClaim(claim: Claim): void {
@@ -525,10 +532,11 @@ export class BackupTask {
     this.#maker = NOBODY;
     this.#failures = 0;
     // An extra backup has a period of its own, and follows a scheduled one that is done.
-    if (period % this.#options.schedule.everyMs === 0) this.#donePeriod = period;
+    if (period % this.#periodMs === 0) this.#donePeriod = period;
     if (made.keyId === this.#unconfirmedKey) this.#unconfirmedKey = undefined;
     await this.#removeOld(closing);
-    this.#reporter.logBackup(made, this.#clock.now() - startedAt);
+    const intervalMs = this.#timetable.intervalBefore(period, last);
+    this.#reporter.noteBackup(made, this.#clock.now() - startedAt, intervalMs);
     this.#setProblem(NO_PROBLEM);
     return this.#untilNext();
   }

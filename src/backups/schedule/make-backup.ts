@@ -15,7 +15,6 @@ import type {
   ProgramReport,
   Upload,
 } from '../../core/node/index.ts';
-import type { BackupSchedule } from '../options.ts';
 import { backupFilesIn, keyIdsOf } from '../storage/encrypted-files.ts';
 import {
   type Branch,
@@ -24,10 +23,10 @@ import {
   type Manifest,
   manifestText,
 } from '../storage/manifest.ts';
-import type { BackupStorage } from '../storage/storage.ts';
 import type { BackupPlatform } from './backup-platform.ts';
 import type { ClaimResult } from './claims.ts';
 import type { LogSupervisor } from './log-supervisor.ts';
+import type { TimetableContext } from './timetable.ts';
 
 /** Number of databases copied in parallel. Copying a small one mostly waits for the disk. */
 const PARALLEL = 8;
@@ -54,13 +53,11 @@ export interface BackedUpNode {
 }
 
 /** Everything that scheduled backups need, such as the node with the databases and the destination. */
-export interface BackupContext {
+export interface BackupContext extends TimetableContext {
   /** A database client that is used only for backups. `BackupTask` owns and closes it. */
   readonly client: Client;
-  readonly storage: BackupStorage;
   readonly platform: BackupPlatform;
   readonly node: BackedUpNode;
-  readonly schedule: BackupSchedule;
   readonly log: Logger;
 }
 

@@ -10,7 +10,7 @@ import {
 } from '../storage/manifest.ts';
 import { ANSWER_MS } from './line-watch.ts';
 import type { BackupContext } from './make-backup.ts';
-import { Retention, removeOld, removeUnfinished } from './retention.ts';
+import { Retention, removeOld, removeUnfinished, type Scope } from './retention.ts';
 
 /** Folders in memory, each file with its text. */
 class Destination {
@@ -244,4 +244,46 @@ test('LINE: the backups of a retired copy do not displace those from before the 
     [6, 34, 20, 40, 41],
     [40, 41, 42],
   ]);
+});
+
+describe('with a period to keep (PERIOD)', () => {
+  /** A backup is dated by its index in seconds, so 30 s and two steps of 10 s reach back by 50. */
+  const PERIOD = { periodMs: 30_000, intervalMs: 10_000 };
+
+  async function indexesAfter(
+    destination: Destination,
+    indexes: readonly number[],
+    scope: Partial<Scope> = {},
+  ): Promise<number[]> {
+    const whole = { sharedUpTo: 0, displaced: [], displacingAfter: 0, ...scope };
+    for (const index of indexes)
+      await removeOld(destination, destination.add(index), PERIOD, undefined, async () => whole);
+    return destination.indexes;
+  }
+
+  test('the period begins with an intact backup, and keeps the log of every later folder', async () => {
+    const destination = new Destination();
+    const [, , damaged, unlisted] = [10, 20, 30, 40].map((index) => destination.add(index));
+    destination.filesOf(damaged).delete('app.sqlite');
+    const log = logFileName({ first: 41, last: 50, time: 40_000 });
+    destination.filesOf(unlisted).set(log, '').delete(MANIFEST);
+    const left = await indexesAfter(destination, [50, 60, 70, 80]);
+    expect(left).toEqual([20, 30, 40, 50, 60, 70, 80]);
+    expect(await indexesAfter(destination, [90, 100])).toEqual([50, 60, 70, 80, 90, 100]);
+  });
+
+  test('LINE: the backups from before two lines parted stay', async () => {
+    const indexes = [10, 20, 30, 40, 50, 60, 70, 80, 90];
+    const left = await indexesAfter(new Destination(), indexes, { sharedUpTo: 20 });
+    expect(left).toEqual([10, 20, 40, 50, 60, 70, 80, 90]);
+  });
+
+  test('LINE: a retired line stays whole until the period begins after the decision', async () => {
+    const destination = new Destination();
+    for (const index of [1, 2]) destination.add(index, { cluster: 'oneline2' });
+    const scope = { displaced: ['oneline2'], displacingAfter: 15 };
+    const left = await indexesAfter(destination, [10, 20, 30, 40, 50, 60], scope);
+    expect(left).toEqual([1, 2, 10, 20, 30, 40, 50, 60]);
+    expect(await indexesAfter(destination, [70], scope)).toEqual([20, 30, 40, 50, 60, 70]);
+  });
 });

@@ -1,5 +1,6 @@
 import {
   type BackupName,
+  durationMs,
   ignore,
   messageOf,
   must,
@@ -18,7 +19,7 @@ import { isEncryptedBackup } from '../storage/encrypted-files.ts';
 import { listLines } from '../storage/line-listing.ts';
 import { judgeLines, type LineListing, linesIn, pastOfKeptLine } from '../storage/line-verdict.ts';
 import { linesBefore } from '../storage/lines.ts';
-import { isLogFile, logOf } from '../storage/log-files.ts';
+import { isLogFile, logFilesIn, logOf } from '../storage/log-files.ts';
 import {
   backupName,
   MANIFEST,
@@ -32,6 +33,8 @@ import { NO_PROBLEM, NONE_RECORDED } from './absent.ts';
 import { DEFAULT_KEEP } from './default-keep.ts';
 import { ANSWER_MS } from './line-watch.ts';
 import type { BackupContext } from './make-backup.ts';
+import { firstOfPeriod, type KeptPeriod } from './period-verdict.ts';
+import { intervalsOf } from './timetable.ts';
 
 /** Delay before the next attempt if a backup was spared, and after an error. Each lists the whole destination. */
 const SPARED_MS = 10_000;
@@ -43,6 +46,9 @@ const JOURNAL = /-(journal|wal|shm)$/;
 const LISTS = [MANIFEST, UPLOAD_PLAN] as const;
 
 type RetainingStorage = Pick<BackupStorage, 'folders' | 'text' | 'remove'>;
+
+/** A number of backups, or a period. */
+type Keep = number | KeptPeriod;
 
 /** What the other lines of a cluster mean for the retention of one line (LINE). */
 export interface Scope {
@@ -63,6 +69,14 @@ interface OwnFolder extends BackupFolder, BackupName {
   readonly manifest: Manifest | undefined;
   /** True if the destination refuses to read the manifest, as in cold storage. */
   readonly isUnreadable?: boolean;
+}
+
+/** What `keep` means for the folders before the newest backup. */
+interface Choice {
+  /** Those that stay in its own line, besides the ones that another line shares. */
+  readonly kept: readonly OwnFolder[];
+  /** Number of backups that stay of the displaced lines. */
+  readonly keptOfDisplaced: number;
 }
 
 export interface Retained {
@@ -91,8 +105,8 @@ export class Retention {
 
   /** Makes an attempt if one is due. `name` is the newest backup. Never fails. */
   async apply(name: string, signal: AbortSignal): Promise<void> {
-    const { storage, schedule, platform, log } = this.#context;
-    const { keep = DEFAULT_KEEP } = schedule;
+    const { storage, platform, log } = this.#context;
+    const keep = keepOf(this.#context);
     if (keep === 'all') return;
     const before = this.#attempt;
     const isWaiting = before.isDone || platform.clock.now() < before.retryAt;
@@ -134,7 +148,7 @@ export class Retention {
     await removeUnfinished(storage, own, line, signal);
   }
 
-  async #remove(newest: Manifest, keep: number, signal: AbortSignal): Promise<Retained> {
+  async #remove(newest: Manifest, keep: Keep, signal: AbortSignal): Promise<Retained> {
     const { storage, platform } = this.#context;
     let isWaiting = false;
     const retained = await removeOld(storage, newest, keep, signal, async (folders) => {
@@ -172,8 +186,14 @@ export class Retention {
   }
 }
 
+function keepOf(context: BackupContext): Keep | 'all' {
+  const { keep = DEFAULT_KEEP } = context.schedule;
+  if (keep === 'all' || typeof keep === 'number') return keep;
+  return { periodMs: must(durationMs(keep)), intervalMs: intervalsOf(context).longestMs };
+}
+
 /**
- * Removes a cluster's oldest backups so that `keep` intact ones remain, and the remains of interrupted ones. It does so
+ * Removes the backups of a cluster that `keep` does not need, and the remains of interrupted ones. It does so
  * only if the destination lists `newest` with all its files; otherwise it throws BACKUP_DAMAGED. It never removes
  * `newest`, a later backup, backups of other clusters, or files that Quorate has not written. `scopeOf` says what
  * the other lines of the cluster mean.
@@ -181,7 +201,7 @@ export class Retention {
 export async function removeOld(
   storage: RetainingStorage,
   newest: Manifest,
-  keep: number,
+  keep: Keep,
   signal?: AbortSignal,
   scopeOf?: (folders: readonly BackupFolder[]) => Promise<Scope>,
 ): Promise<Retained> {
@@ -192,34 +212,30 @@ export async function removeOld(
   if (replacement === undefined || !isIntact({ ...replacement, manifest: newest }))
     throw new QuorateError('BACKUP_DAMAGED', `the newest backup, ${name}, is not complete`);
   const scope = (await scopeOf?.(folders)) ?? ONLY_LINE;
-  const { sharedUpTo, displaced, displacingAfter, ownPast = {} } = scope;
+  const { sharedUpTo, displaced, ownPast = {} } = scope;
   const older: OwnFolder[] = [];
   for (const folder of own.slice(0, own.indexOf(replacement)).reverse())
     older.push(await describeOld(storage, folder, signal));
   const shared = older.filter(({ index }) => index <= sharedUpTo);
-  const unshared = older.filter(({ index }) => index > sharedUpTo);
-  const kept = [...chooseKept(unshared, newest, keep), ...shared];
+  const choice =
+    typeof keep === 'number'
+      ? chooseByNumber(older, newest, keep, scope)
+      : chooseByPeriod(older, newest, keep, scope);
+  const kept = [...choice.kept, ...shared];
   const needed = foldersThatContinue(newest, [replacement, ...kept], [replacement, ...older]);
   const unwanted = older.filter((folder) => !kept.includes(folder));
   const removable = unwanted.filter(({ name }) => !needed.has(name));
   // Without a manifest, as after an upload by an older release, delete the file names that the newest backup has.
   for (const folder of removable) await remove(storage, folder, folder.manifest ?? newest, signal);
-  const scheduled = [
-    newest,
-    ...older.filter(isIntact).flatMap(({ manifest }) => manifest ?? []),
-  ].filter(({ index, isExtra }) => index > displacingAfter && isExtra !== true).length;
   const abandoned = displaced.flatMap((line) => foldersOfCluster(folders, line));
   // The backups that another cluster has added to a retired line must not displace this cluster's own from before.
   const past = abandoned.filter(({ cluster, index }) => index <= (ownPast[cluster] ?? -1));
   for (const group of [past, abandoned.filter((folder) => !past.includes(folder))])
-    await removeAbandoned(storage, group, newest, keep - scheduled, signal);
+    await removeAbandoned(storage, group, newest, choice.keptOfDisplaced, signal);
   return { kept, isDone: removable.length === unwanted.length };
 }
 
-/**
- * Removes all but the last `keep` backups of abandoned and retired lines. Those lines have acknowledged writes
- * that exist nowhere else, so only scheduled backups displace them, and the first backup of a line counts as extra.
- */
+/** Removes all but the last `keep` backups of abandoned and retired lines. */
 async function removeAbandoned(
   storage: RetainingStorage,
   abandoned: readonly NamedFolder[],
@@ -284,6 +300,48 @@ function foldersThatContinue(
   const reached = logOf(staying, backup).chain.at(-1)?.last ?? backup.logAfter ?? 0;
   const further = logOf(all, backup).chain.filter(({ last }) => last > reached);
   return new Set(further.map(({ folder }) => folder));
+}
+
+/**
+ * Displaced lines have acknowledged writes that exist nowhere else, so only scheduled backups take their places, and
+ * the first backup of a line counts as extra.
+ */
+function chooseByNumber(
+  older: readonly OwnFolder[],
+  newest: Manifest,
+  keep: number,
+  { sharedUpTo, displacingAfter }: Scope,
+): Choice {
+  const unshared = older.filter(({ index }) => index > sharedUpTo);
+  const scheduled = [
+    newest,
+    ...older.filter(isIntact).flatMap(({ manifest }) => manifest ?? []),
+  ].filter(({ index, isExtra }) => index > displacingAfter && isExtra !== true).length;
+  return { kept: chooseKept(unshared, newest, keep), keptOfDisplaced: keep - scheduled };
+}
+
+/** Displaced lines stay whole until the period begins after their end. */
+function chooseByPeriod(
+  older: readonly OwnFolder[],
+  newest: Manifest,
+  period: KeptPeriod,
+  { sharedUpTo, displacingAfter }: Scope,
+): Choice {
+  const dated = older
+    .filter(({ index }) => index > sharedUpTo)
+    .map((folder) => {
+      const log = logFilesIn(folder).toSorted((one, other) => one.last - other.last);
+      const logTimes = log.map(({ time }) => time);
+      return { folder, time: folder.time, logTimes, isIntact: isIntact(folder) };
+    });
+  const first = firstOfPeriod(newest.time, dated, period);
+  const inPeriod = first === undefined ? dated : dated.slice(0, dated.indexOf(first) + 1);
+  // A folder that has lost its manifest still continues the log of the backup before it.
+  const kept = inPeriod
+    .filter(({ folder, logTimes }) => folder.files.has(MANIFEST) || logTimes.length > 0)
+    .map(({ folder }) => folder);
+  const isDisplacing = first !== undefined && first.folder.index > displacingAfter;
+  return { kept, keptOfDisplaced: isDisplacing ? 0 : Number.POSITIVE_INFINITY };
 }
 
 /**

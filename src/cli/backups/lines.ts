@@ -47,7 +47,7 @@ const keepCommand: Command = {
     printResult(input, { kept, retired }, () =>
       retired.length === 0
         ? `kept ${kept}, which is the only line of its cluster`
-        : `kept ${kept}, and retired ${retired.join(', ')}. Nothing was deleted, but each new scheduled backup of ${kept} now displaces one of the --keep retired backups. Until then, restore those with --cluster`,
+        : `kept ${kept}, and retired ${retired.join(', ')}. Nothing was deleted, but each new scheduled backup of ${kept} now displaces one of the --keep retired backups. If --keep is a period, they all stay for that long. Until then, restore those with --cluster`,
     );
     return 0;
   },

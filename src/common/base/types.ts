@@ -70,6 +70,8 @@ export interface BackupReport {
   readonly abandonedLines?: readonly string[] | undefined;
   /** The lines that `quorate lines keep` has retired, and that may have been written to since. */
   readonly retiredLinesInUse?: readonly string[] | undefined;
+  /** Set by the member that made the newest backup, if that took more than half of the time between two backups. */
+  readonly slow?: { readonly tookMs: number; readonly intervalMs: number } | undefined;
   /** No backup is outstanding because of a log entry up to this index (see `NodeStatus.mismatchIndex`). */
   readonly takenAfter?: number | undefined;
 }

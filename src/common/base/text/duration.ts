@@ -15,6 +15,11 @@ export function durationMs(text: string): number | undefined {
   return Number.isInteger(ms) ? ms : undefined;
 }
 
+/** Whether a value is a duration in seconds or a larger unit, such as `30d`, and is not zero. */
+export function isPeriod(value: unknown): value is `${number}${'s' | 'm' | 'h' | 'd'}` {
+  return typeof value === 'string' && !value.endsWith('ms') && (durationMs(value) ?? 0) > 0;
+}
+
 /** The inverse of `durationMs`. Uses the largest unit that gives a whole number, such as `1h` or `90m`. */
 export function durationText(ms: number): string {
   const [unit, unitMs] = Object.entries(UNITS_MS).findLast(([, each]) => ms % each === 0) ?? [

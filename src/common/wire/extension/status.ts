@@ -167,6 +167,7 @@ export const STATUS_FIELDS = {
       abandonedLines: optional(listOf(text())),
       retiredLinesInUse: optional(listOf(text())),
       archivedIndex: optional(count),
+      slow: optional(objectOf({ tookMs: count, intervalMs: count })),
       takenAfter: optional(count),
     }),
   ),
