@@ -52,3 +52,21 @@ test('handles are shared only if no option differs, and a pile of them is report
   for (let i = 0; i < 100; i++) open.get('app', { schema: { migrations, onEvent: () => i } });
   expect(warnings).toEqual([expect.stringContaining('has opened 32 handles of app')]);
 });
+
+test('closed handles are not kept, even if their names are never used again', () => {
+  const looked = new Set<string>();
+  const handleOf = (name: string) => ({
+    get closed() {
+      looked.add(name);
+      return name !== 'kept';
+    },
+  });
+  const open = new OpenDatabases((name) => handleOf(name) as Database, onReady);
+  const kept = open.get('kept', {});
+  for (let i = 0; i < 50; i++) open.get(`tenant-${i}`, {});
+  looked.clear();
+  open.get('tenant-0', {});
+  expect(looked).not.toContain('tenant-1');
+  expect(looked).toContain('kept');
+  expect(open.get('kept', {})).toBe(kept);
+});

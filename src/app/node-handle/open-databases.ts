@@ -19,6 +19,8 @@ export class OpenDatabases {
   readonly #open: (name: string, options: DatabaseOptions) => Database;
   readonly #warn: (error: QuorateError) => void;
   #hasWarned = false;
+  /** With this many names, those without an open handle are removed. Doubling it keeps that cheap. */
+  #tidyAt = 2;
 
   constructor(
     open: (name: string, options: DatabaseOptions) => Database,
@@ -43,12 +45,19 @@ export class OpenDatabases {
     const database = this.#open(name, options);
     const open = [...handles.filter((each) => !each.database.closed), { key, schema, database }];
     this.#handles.set(name, open);
+    if (this.#handles.size >= this.#tidyAt) this.#forgetClosed();
     if (open.length >= MANY_HANDLES && !this.#hasWarned) {
       this.#hasWarned = true;
       const text = `node.database() has opened ${open.length} handles of ${name} with different options, and each stays open until it is closed. Create the migrations, hooks and listeners of the option schema once, and pass options that vary, such as timeoutMs, to each call instead`;
       this.#warn(new QuorateError('INVALID_ARGUMENT', text));
     }
     return database;
+  }
+
+  #forgetClosed(): void {
+    for (const [name, handles] of this.#handles)
+      if (handles.every(({ database }) => database.closed)) this.#handles.delete(name);
+    this.#tidyAt = 2 * Math.max(1, this.#handles.size);
   }
 }
 

@@ -266,6 +266,7 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
     if (Number(found?.pages) === 0) throw notFound(this.name);
     const own = { ...options, isInternal: true };
     await this.transaction((transaction) => transaction.execute('PRAGMA delete_database'), own);
+    this.declared?.accepted?.delete(this.name);
   }
 
   /** Sets the schema version that this client sends with later requests, for the server to check; '' = none. */

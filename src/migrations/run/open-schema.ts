@@ -54,13 +54,14 @@ export function openSchema(
   // Tag all queries with the migration list right away, before the leader has accepted it. Otherwise an instance that
   // does not wait for `ready` would be mistaken for one that uses no migrations.
   const digests = migrations.map(({ namespace, program }) => [namespace, program.digest] as const);
+  const closing = new AbortController();
   access.declaration.update({
     declaration: declarationOf(Object.fromEntries(digests)).id,
     // A call that waits for a migration fails with the error of that migration, as `ready` does.
-    whenBehind: () => {
+    whenBehind: untilAborted(closing.signal, () => {
       const { refusal } = coordinator;
-      return refusal?.retryable === false && !instance.closing.signal.aborted ? refusal : undefined;
-    },
+      return refusal?.retryable === false ? refusal : undefined;
+    }),
   });
   const observer = access.observer();
   asOperator(observer);
@@ -87,7 +88,7 @@ export function openSchema(
     participant,
     database,
     observer,
-    closing: new AbortController(),
+    closing,
     onEvent: (event: SchemaEvent) => hub.emit(event),
     poke: () => coordinator.poke(),
   };
@@ -115,6 +116,15 @@ export function openSchema(
   coordinator.start();
   if (heartbeats) sendHeartbeats(instance, platform);
   return runningSchema(instance, coordinator, hub, meter, template);
+}
+
+/** Calls `read` until the signal is aborted, and then lets go of it, since a declaration outlasts its instance. */
+function untilAborted<T>(signal: AbortSignal, read: () => T): () => T | undefined {
+  let current: (() => T) | undefined = read;
+  signal.addEventListener('abort', () => {
+    current = undefined;
+  });
+  return () => current?.();
 }
 
 /** The lists that have been logged. An application may open thousands of databases with the same one. */

@@ -32,9 +32,8 @@ export function reportNewStatements({ client, participant, clock, closing }: Ins
       .catch(ignoreFailure);
   }
 
-  sent.onFirstUse = (sql) => {
+  const onFirstUse = (sql: string): void => {
     if (clock.now() - periodBegan >= PERIOD_MS) [periodBegan, reports] = [clock.now(), 0];
-    if (closing.signal.aborted) return;
     if (waiting.length === 0) {
       if (reports >= REPORTS_MAX) return;
       reports++;
@@ -43,4 +42,9 @@ export function reportNewStatements({ client, participant, clock, closing }: Ins
     }
     waiting.push(sql);
   };
+  sent.onFirstUse = onFirstUse;
+  // The list of statements outlasts this instance, and another one may have taken it over.
+  closing.signal.addEventListener('abort', () => {
+    if (sent.onFirstUse === onFirstUse) sent.onFirstUse = undefined;
+  });
 }

@@ -6,8 +6,9 @@ import { PageStore, SlotArena } from '../../pages/index.ts';
 import { type ForkConnection, ForkConnectionPool } from './connection-pool.ts';
 import { DirectRun } from './direct-run.ts';
 
-test('keeps as many connections as fit its memory, and closes the least recently used', () => {
-  const connectionBytes = 18 * 1024 * 1024;
+const connectionBytes = 18 * 1024 * 1024;
+
+function newPool() {
   const pool = new ForkConnectionPool({
     module: loadSqlite,
     directory: () => ({ find: () => undefined }),
@@ -24,6 +25,11 @@ test('keeps as many connections as fit its memory, and closes the least recently
     pool.release(pooled);
     return pooled;
   };
+  return { pool, arena, use };
+}
+
+test('keeps as many connections as fit its memory, and closes the least recently used', () => {
+  const { pool, use } = newPool();
   const [hot, cold] = [use(), use()];
   while (!cold.connection.closed) {
     use();
@@ -31,5 +37,18 @@ test('keeps as many connections as fit its memory, and closes the least recently
     expect(hot.engine.usedBytes).toBeLessThanOrEqual(connectionBytes);
   }
   expect(hot.engine.connections).toBeGreaterThan(400);
+  pool.close();
+});
+
+test('connections to deleted databases do not pile up', () => {
+  const { pool, arena, use } = newPool();
+  const kept = use();
+  for (let i = 0; i < 50; i++) {
+    const store = new PageStore(arena);
+    use(store);
+    store.close();
+  }
+  expect(kept.engine.connections).toBeLessThanOrEqual(4);
+  expect(use(kept.source)).toBe(kept);
   pool.close();
 });
