@@ -6,8 +6,9 @@ import { ANSWER_MS } from '../schedule/line-watch.ts';
 import type { BackupContext } from '../schedule/make-backup.ts';
 import { Retention } from '../schedule/retention.ts';
 import { listBackups, openSource } from './catalogue.ts';
+import { listLines } from './line-listing.ts';
 import { hostReader } from './log-entries.ts';
-import { backupName, type Manifest } from './manifest.ts';
+import { backupName, MANIFEST, type Manifest } from './manifest.ts';
 
 /** Runs the retention of the cluster that has made `newest`, and returns the folders that are left. */
 async function retain(
@@ -129,4 +130,14 @@ test('a restore that asks for one of two clusters shows which line is retired (L
   await expect(archive.restorePoint()).rejects.toThrow(
     /--cluster oneline1 \(retired\):.*--cluster oneline2:.*--cluster two:/s,
   );
+});
+
+test('a backup that is removed after the listing does not fail the verdict (LINE)', async () => {
+  const { archive, branch } = twoLines();
+  const { storage } = archive;
+  const removed = archive.addBackup(30, { cluster: 'oneline2', branch });
+  const folders = await storage.folders();
+  await storage.remove(backupName(removed), [MANIFEST]);
+  const { lines } = await listLines(hostReader(storage), folders, 'one', undefined);
+  expect(lines[1].branch).toEqual(branch);
 });

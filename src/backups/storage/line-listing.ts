@@ -7,7 +7,7 @@ import { type ArchiveReader, compareEntries } from './log-entries.ts';
 import { logFilesIn } from './log-files.ts';
 import { type Branch, MANIFEST } from './manifest.ts';
 import { type BackupFolder, readManifest } from './storage.ts';
-import { ignoreUnreadable } from './unreadable.ts';
+import { ignoreUnreadable, isMissing } from './unreadable.ts';
 
 /**
  * Collects what `judgeLines` needs to know about the cluster that has the line `name`. For a cluster with one line, it
@@ -76,7 +76,8 @@ export async function branchOf(
       .catch(ignore('BACKUP_DAMAGED'))
       .catch((error: unknown) => {
         isUnreadable = true;
-        return ignoreUnreadable(error);
+        // The maker of the previous backup may have removed this one since the listing.
+        return isMissing(error) ? undefined : ignoreUnreadable(error);
       });
     if (manifest?.branch !== undefined) return manifest.branch;
   }

@@ -1,5 +1,5 @@
 import { printable, QuorateError } from '../../common/base/index.ts';
-import { AccessRefused } from './unreadable.ts';
+import { AccessRefused, MissingObject } from './unreadable.ts';
 
 /** A response of an S3 server. */
 export interface S3Answer {
@@ -42,7 +42,11 @@ const TRANSIENT_CODES: ReadonlySet<string> = new Set([
   // S3 returns this code if another request for the same object was running, so a retry can succeed.
   'OperationAborted',
 ]);
-const REFUSED_CODES: ReadonlySet<string> = new Set(['AccessDenied', 'InvalidObjectState']);
+const FAILURES: Readonly<Record<string, typeof QuorateError>> = {
+  AccessDenied: AccessRefused,
+  InvalidObjectState: AccessRefused,
+  NoSuchKey: MissingObject,
+};
 
 /** Whether the same request may succeed a moment later. */
 export function isTransient({ status, text }: S3Answer): boolean {
@@ -73,7 +77,7 @@ export function s3Failure(url: string, response: S3Answer): QuorateError {
   for (const secret of secrets) {
     if (secret) text = text.replaceAll(secret, '…');
   }
-  const Failure = REFUSED_CODES.has(code) ? AccessRefused : QuorateError;
+  const Failure = FAILURES[code] ?? QuorateError;
   return new Failure('S3_FAILED', printable(`${url}: ${text}`), {
     retryable: remedy === undefined,
   });
