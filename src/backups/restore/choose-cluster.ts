@@ -28,7 +28,7 @@ const FORKED =
   'the backups have several lines that may all be in use, as when a copy of a disk is started with the same backup destination';
 const SETTLE = 'To settle that for good, name the line to keep with quorate lines keep';
 const SHARED_PAST =
-  "An earlier line has its past only up to the time when they parted. After that, it has another cluster's writes, or those that a revert has undone";
+  "An earlier line shares the current line's past only up to the time when they parted. After that, it has another cluster's writes, or those that a revert has undone";
 const RETIRED = 'the backups have several lines, of which quorate lines keep has chosen one';
 
 /** Which cluster's backups a restore takes, if the destination has those of several. */
