@@ -33,7 +33,7 @@ function rewrite() {
   restore();
   const manual = fs.readdirSync(join(root, 'docs'), { recursive: true });
   const originals = [...FILES, ...manual.map((name) => `docs/${name.replaceAll('\\', '/')}`)]
-    .filter((path) => path.endsWith('.md'))
+    .filter((path) => path.endsWith('.md') && isShipped(path))
     .map((page) => [page, read(page)])
     .filter(([page, text]) => asPacked(page, text) !== text);
   fs.mkdirSync(join(root, 'build'), { recursive: true });
