@@ -238,8 +238,10 @@ class Run {
         'nodes to let go',
       );
       await world.drive(this.#prove(database), LIVENESS_MS * 4, 'the cluster to serve and agree');
-      if (profile.replicas)
-        await world.drive(checkReplicasSettle(world), LIVENESS_MS * 4, 'the replicas to agree');
+      if (!profile.replicas) return;
+      const narrowMs = world.network.narrowedUntilMs - world.scheduler.now();
+      if (narrowMs > 0) await world.advance(narrowMs);
+      await world.drive(checkReplicasSettle(world), LIVENESS_MS * 4, 'the replicas to agree');
     };
     await (beyondAtlas === undefined ? proof() : beyondAtlas.unlessDead(proof));
     const closed = [admin.close(), ...clients.map(({ connection }) => connection.close())];

@@ -70,6 +70,8 @@ const REPLAY_MS = 5_000;
 export class SimulatedNetwork {
   /** Until when a host may believe in a connection to one that has lost power. */
   halfOpenUntilMs = 0;
+  /** When the last bytes arrive that were sent over a narrow link. They keep its speed even after it is repaired. */
+  narrowedUntilMs = 0;
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly trace: TraceHash;
@@ -483,6 +485,7 @@ class LinkEnd implements Connection {
       for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
         this.#carry(bytes.subarray(at, at + PIECE_BYTES), narrowed);
       }
+      network.narrowedUntilMs = Math.max(network.narrowedUntilMs, this.#lastArrival);
     } else this.#carry(bytes, faults.bytesPerMs);
   }
 

@@ -45,6 +45,7 @@ export const DATABASE = 'sim';
 const OTHER_LAST_ID = 1000n;
 const SETUP_MS = 60_000;
 const CALL_MS = 30_000;
+const AGREE_PAUSE_MS_MAX = 4_000;
 const DIAL_MS = 1_000;
 const RETRY_MS = 100;
 /** Time limit for migrations once faults have ended. */
@@ -417,7 +418,8 @@ export class World {
   /** REPL: resolves when all members with data, and `others`, are at one index, with equal pages. */
   async agree(others: readonly SimulatedProcess[] = []): Promise<void> {
     this.fleet.checkName();
-    for (;;) {
+    // Each round reads all pages of every node, which takes real time but no simulated time.
+    for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, AGREE_PAUSE_MS_MAX)) {
       const reports = await this.#digests(others).catch((error: unknown) => {
         // A member may still be starting, or may be so far behind that it lacks the database. If it was slow to answer
         // Hello, it is taken for a C node for a while.
@@ -426,7 +428,7 @@ export class World {
         throw error;
       });
       if (sameState(reports)) return;
-      await this.sleep(100);
+      await this.sleep(pauseMs);
     }
   }
 
