@@ -491,8 +491,6 @@ export class SimulatedProcess {
     // Simulated time stands still during a read. With the budget of transactions, many more reads are declined.
     const readsInTime = forks !== undefined && !released && draw % 5 < 3;
     const readForks = readsInTime ? code.Forks.forSockets(ofConsensus) : forks;
-    // Only a node that measures its disk keeps the log that other members have missed.
-    const measuresDisk = isLikeProduction || draw % 7 < 2;
     const disk = this.disk.mount();
     const port = watchedMachinePort(nodeEnd, {
       id: this.id,
@@ -530,14 +528,14 @@ export class SimulatedProcess {
           entries: this.#environment.snapshotEntries,
           checkpointBytes: this.#environment.segmentBytes,
           trailing: 32,
-          missedEntries: measuresDisk ? 4096 : 0,
+          missedEntries: 4096,
           // So little working space that snapshots hold writes back, and a catch-up loads its pages afterwards.
           ...(draw % 3 === 0 && Number.isFinite(this.#environment.snapshotEntries)
             ? { logBytes: 2 ** 16, trailingBytes: 2 ** 16 }
             : {}),
         },
-        // The measurement sees no shortage coming, so a full disk still surprises the node.
-        freeDiskBytes: measuresDisk ? () => Promise.resolve(2 ** 40) : undefined,
+        // With this, the node keeps the log that other members have missed. A full disk still surprises it.
+        freeDiskBytes: isLikeProduction ? () => Promise.resolve(2 ** 40) : undefined,
         segmentBytes: this.#environment.segmentBytes,
         // So little that lagging members get entries that were read again from the disk.
         limits: { logMemoryBytes: this.#environment.segmentBytes },
