@@ -23,7 +23,7 @@ export async function startNode(
  * // A single node, which other nodes can join later.
  * const node = await startNode({ dir: 'data/1', address: '127.0.0.1:9001' });
  * @example
- * // A disposable instance with its own replica of the data.
+ * // A replica: a disposable instance that has all the data.
  * const node = await startNode({ replica: true, join: peers });
  * @example
  * // An in-memory node for a test. It needs no directory or port, and leaves nothing behind.

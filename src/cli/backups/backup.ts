@@ -28,7 +28,7 @@ export const backupCommand: Command = {
   options: {
     ...CONNECTION_OPTIONS,
     '--from HOST:PORT':
-      "back up this node's replica, which works without a leader unless you give a pattern; default: the leader's replica",
+      "back up this node's local data, which works without a leader unless you give a pattern; default: the leader's data",
     '--json': 'print JSON',
   },
   examples: [

@@ -29,7 +29,7 @@ export const statusCommand: Command = {
     'shows why and suggests a command that unblocks it.\n\nWith a pattern, groups the databases that are in the same state.',
   options: {
     ...COMMON_OPTIONS,
-    '--local': "read from the first server's own replica, which works without a leader",
+    '--local': "read from the first server's local data, which works without a leader",
     '-w, --watch': 'keep running, and show the status whenever it changes',
   },
   examples: [
