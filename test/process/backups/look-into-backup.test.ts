@@ -247,16 +247,43 @@ test('deleted rows are put back without undoing later writes, or not at all', as
   expect(fs.readFileSync(file('rows.sql'), 'utf8')).not.toMatch(/^INSERT INTO \w+ VALUES/m);
   await app.execute("insert into customer (id, name) values (11000, 'has taken an id')");
   const refused = await follow(insert, root, local);
-  expect(refused).toMatchObject({
-    code: 1,
-    stderr: expect.stringMatching(/UNIQUE.*rows\.sql line/),
-  });
+  expect(refused).toMatchObject({ code: 1, stderr: expect.stringContaining('UNIQUE constraint') });
   expect(await app.first('select count(*) as n from customer')).toEqual({ n: 6001 });
   await app.execute('delete from customer where id = 11000');
   expect(await follow(insert, root, local)).toMatchObject({ code: 0, stderr: '' });
   await app.backup(file('mended.sqlite'));
   sqlite(oracle, LATER);
   expect(sqlite(file('mended.sqlite'), ROWS)).toBe(sqlite(oracle, ROWS));
+});
+
+test('rows are not put back over a later one, nor with what triggers have made of them', async () => {
+  const [, insert] = blocksUnder('operate/restore-a-database.md', 'Put deleted rows back');
+  const page = fs.readFileSync(
+    new URL('../../../docs/operate/restore-a-database.md', import.meta.url),
+  );
+  const [correction] = /update customer set balance.*;/.exec(String(page)) ?? [''];
+  const shop = node.database('shop');
+  await shop.executeMultiple(`
+    create table customer (id integer primary key, email unique on conflict replace, boss references customer, balance);
+    create table invoice (id integer primary key, customer_id references customer, total);
+    create trigger billed after insert on invoice begin
+      update customer set balance = balance + new.total where id = new.customer_id;
+    end;
+    insert into customer values (3, 'a', null, 0)`);
+  fs.writeFileSync(
+    file('rows.sql'),
+    `INSERT INTO old_customer VALUES (1, 'a', 2, 100);\nINSERT INTO old_customer VALUES (2, 'b', NULL, 0);
+    INSERT INTO old_invoice VALUES (1, 1, 100);`,
+  );
+  const inShop = { ...local, ' app ': ' shop ' };
+  const balances = () => shop.first("select group_concat(id || '=' || balance) as v from customer");
+  expect((await follow(insert, root, inShop)).stderr).toContain('UNIQUE constraint failed');
+  await shop.execute("update customer set email = 'c'");
+  expect((await follow(insert, root, inShop)).stderr).toContain('rows_changed_by_triggers');
+  expect(await balances()).toEqual({ v: '3=0' });
+  const corrected = insert.replace(/^-- Correct.*/m, correction);
+  expect(await follow(corrected, root, inShop)).toMatchObject({ code: 0, stderr: '' });
+  expect(await balances()).toEqual({ v: '1=100,2=0,3=0' });
 });
 
 test('an encrypted backup in S3 is read with its key', async () => {

@@ -119,6 +119,10 @@ test('auto_vacuum frees the space of a large database in steps', async () => {
   expect(await follow(release, root, local)).toMatchObject({ code: 0, stdout: '', stderr: '' });
   expect(await pagesOf(database)).toBeLessThan(420);
   expect(await database.first('select count(*) as n from t')).toEqual({ n: 1600 });
+  // Without the setting, free pages stay, and the loop must end all the same.
+  await deleteWhere(await filled(node, 'unset', 1), 'id <= 400');
+  const unset = { ...local, ' app ': ' unset ' };
+  expect(await follow(release, root, unset)).toMatchObject({ code: 0, stderr: '' });
 });
 
 test('a VACUUM that cannot fit is refused, and the way that it names works', async () => {
