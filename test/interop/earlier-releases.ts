@@ -57,6 +57,7 @@ export const RELEASES: readonly Release[] = [
   { commit: RELEASE_0_4, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
   { commit: RELEASE_0_5, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
   { commit: RELEASE_0_6, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
+  { commit: RELEASE_0_7, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
 ];
 
 /** The commit of the newest release. */

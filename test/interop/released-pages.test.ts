@@ -4,12 +4,12 @@ import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { anchors } from '../../scripts/docs/anchors.js';
 import { runCommand } from '../support/processes/processes.ts';
-import { RELEASE_0_4, RELEASE_0_7, RELEASES } from './earlier-releases.ts';
+import { RELEASE_0_4, RELEASES } from './earlier-releases.ts';
 
 /* People who still run an earlier release look its messages up in today's manual. */
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
-const COMMITS = [...new Set([...RELEASES.map(({ commit }) => commit), RELEASE_0_7])];
+const COMMITS = RELEASES.map(({ commit }) => commit);
 const SOURCES = ['src', 'bin', ':!*.md', ':!*.test.ts'];
 const COMMENT = /^\s*(?:\/\/|\/?\*|#)/;
 /** Matches a path from the root, or the annotation `see` of an alert rule, which begins inside docs. */
