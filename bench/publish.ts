@@ -221,8 +221,10 @@ export function standardTable(run: Collected): string {
 const HEADLINE: readonly (readonly [string, string])[] = [
   ['northwind-24', 'Northwind requests through Drizzle, 24 clients'],
   ['northwind-24-lease', 'the same with `lease`'],
+  ['northwind-secured', 'Northwind with TLS and encryption'],
   ['northwind-replicas', 'Northwind on replicas'],
   ['northwind-remote', 'Northwind through `connect()`'],
+  ['northwind-secured-remote', 'the same with TLS and encryption'],
   ['tpcc-12', 'transactions of the TPC-C mix, 12 clients'],
   ['tpcc-remote', 'the same through `connect()`'],
 ];

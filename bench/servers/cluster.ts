@@ -26,6 +26,8 @@ export interface ServerCluster {
 export interface BenchCluster extends ServerCluster {
   /** Addresses for clients. With simulated distance, only the connections between nodes are slow. */
   readonly addresses: readonly string[];
+  /** What its clients need, if it uses TLS. */
+  readonly tls?: ConnectOptions['tls'];
   /** Address for clients of the present leader. Waits until there is one. */
   leaderAddress(): Promise<string>;
 }

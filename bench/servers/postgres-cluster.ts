@@ -10,6 +10,7 @@ import { WorkerProcess } from '../load/worker-process.ts';
 import { type Conditions, NODES } from './cluster.ts';
 import { Hosts, portOf } from './hosts.ts';
 import { DRIZZLE, install } from './peer-packages.ts';
+import type { Certificate } from './secrets.ts';
 import { ServerProcess } from './server-process.ts';
 
 export const POSTGRES = 'PostgreSQL';
@@ -22,11 +23,16 @@ const START_MS = 60_000;
 const IS_ROOT = process.getuid?.() === 0;
 const USER = IS_ROOT ? ['--reuid=nobody', '--regid=nogroup', '--clear-groups'] : [];
 
+/** A pg_hba.conf that refuses connections without TLS. */
+const ONLY_TLS = 'hostssl all,replication all 127.0.0.1/32 scram-sha-256\n';
+
 export interface PostgresOptions {
   /** Settings that differ from the defaults, as `NAME=VALUE`. */
   readonly settings?: readonly string[];
   /** Number of the application's processes; 1 by default. */
   readonly instances?: number;
+  /** With it, the servers accept only TLS, from clients and from each other. */
+  readonly tls?: Certificate;
 }
 
 /**
@@ -53,7 +59,7 @@ export class PostgresCluster {
   }
 
   /** Starts the servers and the client, and fills the tables. Call `stop` also if this throws. */
-  async start({ settings = [], instances = 1 }: PostgresOptions = {}): Promise<void> {
+  async start({ settings = [], instances = 1, tls }: PostgresOptions = {}): Promise<void> {
     const programs = programDirectory();
     const installed = await install('pg', CLIENT_VERSION, [DRIZZLE]);
     const { nodes, processOptions } = this.hosts;
@@ -68,7 +74,8 @@ export class PostgresCluster {
       PGDATABASE: 'postgres',
     };
     this.#env = env;
-    await this.#createDirectory(password);
+    await this.#createDirectory({ password, ...(tls && { ...tls, access: ONLY_TLS }) });
+    const secure = tls === undefined ? [] : tlsSettings(this.#directory);
     const passwordFile = `--pwfile=${this.#directory}/password`;
     for (const [i, port] of ports.entries()) {
       const data = join(this.#directory, String(i));
@@ -87,12 +94,14 @@ export class PostgresCluster {
         );
       else
         await this.#tool('pg_basebackup', '-D', data, '--write-recovery-conf', '--checkpoint=fast');
-      const all = [...settingsOf(i, port), ...settings];
+      const all = [...settingsOf(i, port), ...secure, ...settings];
       const args = ['-D', data, ...all.flatMap((setting) => ['-c', setting])];
       // After SIGQUIT the server ends its own processes and frees its shared memory.
       this.#servers.push(
         new ServerProcess(POSTGRES, join(programs, 'postgres'), args, {
           ...processOptions,
+          // A standby gives up TLS if it cannot look for a certificate in its home directory.
+          env: { ...processOptions.env, HOME: this.#directory },
           signal: 'SIGQUIT',
           user: USER,
         }),
@@ -103,10 +112,10 @@ export class PostgresCluster {
       "select count(*) from pg_stat_replication where sync_state = 'quorum' and state = 'streaming'";
     await this.#until(async () => (await this.query(0, standbys)) === String(NODES - 1));
     const program = '../servers/postgres-client.js';
+    // PostgreSQL's own programs use TLS whenever the server offers it, but `pg` must be told to.
+    const options = { ...processOptions, env: { ...env, ...(tls && { PGSSLMODE: 'no-verify' }) } };
     while (this.instances.length < instances)
-      this.instances.push(
-        await WorkerProcess.startWith({ ...processOptions, env }, program, installed),
-      );
+      this.instances.push(await WorkerProcess.startWith(options, program, installed));
     await this.client.ask({ order: 'run', sql: POSTGRES_SCHEMA });
   }
 
@@ -121,9 +130,10 @@ export class PostgresCluster {
     return (await run('setpriv', [...USER, program, ...args], options)).stdout.trim();
   }
 
-  async #createDirectory(password: string): Promise<void> {
+  async #createDirectory(files: Readonly<Record<string, string>>): Promise<void> {
     mkdirSync(this.#directory, { mode: 0o700 });
-    writeFileSync(join(this.#directory, 'password'), password);
+    for (const [name, text] of Object.entries(files))
+      writeFileSync(join(this.#directory, name), text, { mode: 0o600 });
     if (!IS_ROOT) return;
     await run('chown', ['-R', 'nobody:nogroup', this.#directory]);
     await run('setpriv', [...USER, 'test', '-w', this.#directory]).catch(() => {
@@ -171,6 +181,15 @@ function settingsOf(index: number, port: string): string[] {
     `cluster_name=node${index}`,
     'synchronous_standby_names=ANY 1 (node1, node2)',
     'log_min_messages=panic',
+  ];
+}
+
+function tlsSettings(directory: string): string[] {
+  return [
+    'ssl=on',
+    `ssl_cert_file=${directory}/cert`,
+    `ssl_key_file=${directory}/key`,
+    `hba_file=${directory}/access`,
   ];
 }
 

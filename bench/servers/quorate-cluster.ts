@@ -14,14 +14,14 @@ export class QuorateCluster implements BenchCluster {
   readonly build: Build;
   readonly directories: string[] = [];
   readonly hosts: Hosts;
+  readonly tls: ClusterOptions['tls'];
   readonly #options: string[] = [];
-  readonly #tls: ClusterOptions['tls'];
   readonly #nodes: (WorkerProcess | undefined)[] = [];
 
   private constructor(build: Build, hosts: Hosts, tls: ClusterOptions['tls']) {
     this.build = build;
     this.hosts = hosts;
-    this.#tls = tls;
+    this.tls = tls;
   }
 
   /**
@@ -98,7 +98,7 @@ export class QuorateCluster implements BenchCluster {
         await sleep(100);
       }
     };
-    await withClient(this.addresses, wait, this.#tls);
+    await withClient(this.addresses, wait, this.tls);
   }
 
   async withWriter<T>(run: (execute: Execute) => Promise<T>): Promise<T> {
@@ -157,7 +157,7 @@ export class QuorateCluster implements BenchCluster {
   /** Starts a replica, and waits until it answers reads itself. The caller must kill it. */
   async startReplica(options: Pick<NodeOptions, 'dir' | 'memoryBytes'>): Promise<WorkerProcess> {
     const join = this.hosts.nodes.map(({ address }) => address);
-    const all = { ...options, replica: true, join, tls: this.#tls };
+    const all = { ...options, replica: true, join, tls: this.tls };
     return await this.#startNode(JSON.stringify(all));
   }
 

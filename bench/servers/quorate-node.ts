@@ -44,6 +44,7 @@ function driverOf(module: string, database: Database, isConcurrent = false): Dri
  */
 async function main(module: string, text: string): Promise<void> {
   const options: NodeOptions = JSON.parse(text);
+  const { tls } = options;
   const { connect, startNode }: typeof import('quorate') = await import(module);
   const node = await startNode({ ...options, log: () => undefined });
   node.on('stopped', ({ reason }) => {
@@ -57,7 +58,7 @@ async function main(module: string, text: string): Promise<void> {
     const timeoutMs = 120_000;
     if (!remote)
       return node.database('bench', { consistency, timeoutMs, ...(pipelined && { pipelined }) });
-    client ??= connect({ servers: [node.address], database: 'bench', timeoutMs });
+    client ??= connect({ servers: [node.address], database: 'bench', timeoutMs, tls });
     return client;
   };
   const standard = new StandardApplication((access) =>

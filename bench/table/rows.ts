@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { calm } from '../load/calm.ts';
 import { isPostgresWork } from '../load/postgres-works.ts';
 import type { ClientLoad } from '../load/programs.ts';
@@ -16,6 +15,7 @@ import type { ClusterOptions } from '../servers/cluster.ts';
 import type { PackageName } from '../servers/peer-packages.ts';
 import { POSTGRES } from '../servers/postgres-cluster.ts';
 import type { QuorateCluster } from '../servers/quorate-cluster.ts';
+import { ENCRYPTION_KEY, testCertificate } from '../servers/secrets.ts';
 import type { Contestant } from './contest.ts';
 import {
   allBuilds,
@@ -109,13 +109,6 @@ function tlsRow(clients: number): Row {
   };
 }
 
-/** Returns the certificate of the tests. */
-function testCertificate(): ClusterOptions['tls'] {
-  const file = (name: string): string =>
-    readFileSync(new URL(`../../../testdata/tls/${name}`, import.meta.url), 'utf8');
-  return { cert: file('shared.crt'), key: file('shared.key') };
-}
-
 function protocolRow(
   id: string,
   title: string,
@@ -185,7 +178,7 @@ async function fillLarge(cluster: QuorateCluster): Promise<void> {
 function encryptedRow(id: string, title: string, load: InProcess): Row {
   const memoryBytes = LARGE_MEMORY_BYTES;
   const starts: readonly [name: string, start: Start][] = [
-    [QUORATE, ownCluster('encryption', { memoryBytes, encryptionKey: '5e'.repeat(32) })],
+    [QUORATE, ownCluster('encryption', { memoryBytes, encryptionKey: ENCRYPTION_KEY })],
     [PLAIN_FILES, ownCluster('plain files', { memoryBytes })],
   ];
   return {

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { buildCNode, buildSockets, cVersion, LoadProgram } from '../load/programs.ts';
 import { bankSchema } from '../load/transfers.ts';
 import type { WorkerProcess } from '../load/worker-process.ts';
-import { withClient } from '../load/works.ts';
+import { type Connected, withClient } from '../load/works.ts';
 import { type Build, OWN_BUILD } from '../servers/build.ts';
 import { CCluster } from '../servers/c-cluster.ts';
-import type { ClusterOptions, Conditions } from '../servers/cluster.ts';
+import type { BenchCluster, ClusterOptions, Conditions } from '../servers/cluster.ts';
 import { HiqliteCluster } from '../servers/hiqlite-cluster.ts';
 import { checkDelays, THREE_HOSTS } from '../servers/hosts.ts';
 import type { Given, PeerName } from '../servers/peer-name.ts';
@@ -381,15 +381,16 @@ export class Stage {
   }
 
   async #clusterSettings(
-    cluster: QuorateCluster | CCluster,
+    cluster: BenchCluster,
     known: Pick<Settings, 'version' | 'busy'>,
   ): Promise<Settings> {
-    const { name, addresses, pids } = cluster;
-    return await withClient(addresses, async (database) => {
+    const { name, addresses, pids, tls } = cluster;
+    const whileConnected = async (database: Connected): Promise<Settings> => {
       await database.query('select 1');
       const tcpNoDelay = await this.#noDelay(pids);
       return { name, ...known, tcpNoDelay, synchronous: `segments: ${segmentFlags(pids)}` };
-    });
+    };
+    return await withClient(addresses, whileConnected, tls);
   }
 
   /** Returns the settings of all running contestants. */

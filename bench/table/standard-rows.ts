@@ -1,5 +1,4 @@
 import type { Load } from '../load/order.ts';
-import type { StandardWork } from '../load/standard/workloads.ts';
 import { loadOnAll } from '../load/worker-process.ts';
 import { OWN_BUILD } from '../servers/build.ts';
 import { POSTGRES } from '../servers/postgres-cluster.ts';
@@ -8,17 +7,20 @@ import { concurrently } from './postgres-rows.ts';
 import type { Row } from './row.ts';
 import type { Stage } from './stage.ts';
 import {
+  type Deployment,
   instancesWithClients,
   NATIVE,
+  purposeOf,
   type StandardAccess,
   type StandardSystem,
   standardSystems,
   verify,
 } from './standard-systems.ts';
 
-interface StandardLoad extends Omit<Load, 'seconds' | 'firstClient'>, StandardAccess {
-  readonly work: StandardWork;
-}
+interface StandardLoad
+  extends Omit<Load, 'work' | 'seconds' | 'firstClient'>,
+    Deployment,
+    StandardAccess {}
 
 /** One Delivery has seventy statements, so a short run of TPC-C would spend much of its time waiting for the last one. */
 const RUN_LENGTH = { northwind: 1, tpcc: 2 } as const;
@@ -43,7 +45,7 @@ async function warmContestant(
     await loadOnAll(await instancesWithClients(system, load), { ...load, clients, seconds });
   const way = kind === 'quorate' ? `remote: ${load.remote}, on replicas: ${load.onReplicas}` : '';
   const seconds = stage.warmUpSeconds * warmUpShare(system, load);
-  await stage.once(`warm-up of ${name} for ${load.work}, ${way}`, () => run(seconds));
+  await stage.once(`warm-up of ${name} for ${purposeOf(load)}, ${way}`, () => run(seconds));
   return {
     name,
     directories,
@@ -58,7 +60,7 @@ async function warmContestant(
 function standardRow(id: string, title: string, load: StandardLoad, { isFirst = false } = {}): Row {
   const { work } = load;
   const systemsOn = async (stage: Stage): Promise<StandardSystem[]> =>
-    (await standardSystems(stage, work)).filter(({ kind }) => isFirst || kind !== 'native');
+    (await standardSystems(stage, load)).filter(({ kind }) => isFirst || kind !== 'native');
   return {
     id: `${work}-${id}`,
     title,
@@ -72,12 +74,13 @@ function standardRow(id: string, title: string, load: StandardLoad, { isFirst = 
       return (await stage.inTurn(await systemsOn(stage), warm)).flat();
     },
     verify: async (stage) => await verify(await systemsOn(stage), work, load),
-    purposes: [work],
+    purposes: [purposeOf(load)],
   };
 }
 
 const SHOP = { work: 'northwind', clients: 24 } as const;
 const LEASED_SHOP = { ...SHOP, consistency: 'lease' } as const;
+const SECURED_SHOP = { ...SHOP, secured: true } as const;
 const TERMINALS = { work: 'tpcc', clients: 12 } as const;
 
 /** The workloads that others designed, on simulated hosts. */
@@ -91,8 +94,13 @@ export const STANDARD_ROWS: readonly Row[] = [
   standardRow('remote', 'Northwind through `connect()`', { ...SHOP, remote: true }),
   standardRow('1', 'Northwind, one client', { ...SHOP, clients: 1 }),
   standardRow('1-lease', 'Northwind, one client with `lease`', { ...LEASED_SHOP, clients: 1 }),
-  // Last of its workload, since the replicas keep running.
+  // Last on its clusters, since the replicas keep running.
   standardRow('replicas', 'Northwind on replicas', { ...SHOP, onReplicas: true }),
+  standardRow('secured', 'Northwind with TLS and encryption', SECURED_SHOP),
+  standardRow('secured-remote', 'Northwind with TLS and encryption, through `connect()`', {
+    ...SECURED_SHOP,
+    remote: true,
+  }),
   standardRow('12', 'TPC-C mix, 12 clients', TERMINALS, { isFirst: true }),
   standardRow('remote', 'TPC-C mix through `connect()`', { ...TERMINALS, remote: true }),
 ];

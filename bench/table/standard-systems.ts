@@ -6,6 +6,7 @@ import type { Build } from '../servers/build.ts';
 import { NODES } from '../servers/cluster.ts';
 import { THREE_HOSTS } from '../servers/hosts.ts';
 import { POSTGRES } from '../servers/postgres-cluster.ts';
+import { ENCRYPTION_KEY, testCertificate } from '../servers/secrets.ts';
 import type { Stage } from './stage.ts';
 
 export const NATIVE = 'better-sqlite3';
@@ -22,6 +23,18 @@ export interface StandardSystem {
   replicas?(): Promise<readonly WorkerProcess[]>;
   /** Throws if the system escapes the delays of its simulated hosts. */
   checkDelays?(): Promise<void>;
+}
+
+/** What decides the clusters of a row. */
+export interface Deployment {
+  readonly work: StandardWork;
+  /** All connections use TLS, and Quorate also encrypts its files. */
+  readonly secured?: true;
+}
+
+/** Rows with the same purpose share their clusters. */
+export function purposeOf({ work, secured }: Deployment): string {
+  return secured ? `${work}-secured` : work;
 }
 
 export interface StandardAccess extends Access {
@@ -49,10 +62,13 @@ const POSTGRES_SETTINGS = [
 
 async function startQuorate(
   stage: Stage,
-  work: StandardWork,
+  deployment: Deployment,
   build: Build,
 ): Promise<StandardSystem> {
-  const cluster = await stage.quorateFor(work, THREE_HOSTS, build);
+  const { work, secured } = deployment;
+  const purpose = purposeOf(deployment);
+  const secrets = secured && { tls: testCertificate(), encryptionKey: ENCRYPTION_KEY };
+  const cluster = await stage.quorateFor(purpose, { ...THREE_HOSTS, ...secrets }, build);
   const sql = [...STANDARD[work].statements('sqlite'), 'analyze'];
   await (await cluster.leader()).ask({ order: 'run', sql });
   const replicas: WorkerProcess[] = [];
@@ -68,7 +84,7 @@ async function startQuorate(
     replicas: async () => {
       while (replicas.length < NODES) {
         const replica = await cluster.startReplica({ dir: stage.directory });
-        stage.atEnd(() => replica.kill(), work);
+        stage.atEnd(() => replica.kill(), purpose);
         replicas.push(replica);
       }
       return replicas;
@@ -77,10 +93,12 @@ async function startQuorate(
   };
 }
 
-async function startPostgres(stage: Stage, work: StandardWork): Promise<StandardSystem> {
-  const cluster = await stage.startPostgres(work, THREE_HOSTS, {
+async function startPostgres(stage: Stage, deployment: Deployment): Promise<StandardSystem> {
+  const { work, secured } = deployment;
+  const cluster = await stage.startPostgres(purposeOf(deployment), THREE_HOSTS, {
     settings: POSTGRES_SETTINGS,
     instances: NODES,
+    ...(secured && { tls: testCertificate() }),
   });
   const sql = [...STANDARD[work].statements('postgres'), 'vacuum analyze', 'checkpoint'];
   await cluster.client.ask({ order: 'run', sql });
@@ -113,13 +131,14 @@ async function startNative(stage: Stage, work: StandardWork): Promise<StandardSy
   };
 }
 
-/** Starts and fills the systems that take part, with this tree's build first. Each workload has its own clusters. */
-export function standardSystems(stage: Stage, work: StandardWork): Promise<StandardSystem[]> {
-  return stage.once(`the systems for ${work}`, async () => {
+/** Starts and fills the systems that take part, with this tree's build first. Each deployment has its own clusters. */
+export function standardSystems(stage: Stage, deployment: Deployment): Promise<StandardSystem[]> {
+  const purpose = purposeOf(deployment);
+  return stage.once(`the systems for ${purpose}`, async () => {
     const starting = [
-      ...stage.builds.map((build) => startQuorate(stage, work, build)),
-      stage.optional(`${POSTGRES} for ${work}`, () => startPostgres(stage, work)),
-      startNative(stage, work),
+      ...stage.builds.map((build) => startQuorate(stage, deployment, build)),
+      stage.optional(`${POSTGRES} for ${purpose}`, () => startPostgres(stage, deployment)),
+      deployment.secured ? Promise.resolve(undefined) : startNative(stage, deployment.work),
     ];
     const systems = (await allEnded(starting)).filter((system) => system !== undefined);
     await Promise.all(systems.map((system) => calm({ pids: system.pids() })));
