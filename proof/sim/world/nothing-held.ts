@@ -6,6 +6,8 @@ import type { World } from './world.ts';
 
 /** Time for what is still on its way, such as a slow statement. A limit that ends a transaction meanwhile hides nothing. */
 const SETTLE_MS = 15_000;
+/** Time for the checkpoints that shorten the page file after a snapshot was received. They follow each other without a gap. */
+const CHECKPOINTS_MS = 30_000;
 const LOOK_MS = 20;
 const TIME_LIMITS = [limitNamed('transactionIdleMs'), limitNamed('transactionTotalMs')];
 
@@ -21,6 +23,9 @@ export async function checkNothingIsHeld(world: World, mayLoseTickets: boolean):
   // A node keeps the sessions of a relay that has lost power until their connections end.
   const halfOpenMs = world.network.halfOpenUntilMs - world.scheduler.now();
   await untilNone(world, Math.max(SETTLE_MS, halfOpenMs + LOOK_MS), heldBy);
+  await untilNone(world, CHECKPOINTS_MS, ({ threads }) => ({
+    'pins of a checkpoint': threads === undefined ? 0 : pinsOf(threads.machine, threads.reader),
+  }));
   const ticketsMs = mayLoseTickets ? 2 * LIMITS.transactionTotalMs : SETTLE_MS;
   await untilNone(world, ticketsMs, ({ threads }) => ({
     tickets: threads?.machine.tickets.size ?? 0,
@@ -57,7 +62,7 @@ function heldBy({ node, threads, temporaryFiles }: SimulatedProcess): Held {
     transactions: sessions.filter(({ inTransaction }) => inTransaction).length - keptLocks(machine),
     'transactions that a time limit has ended': timedOut(machine, reader),
     requests: machine.jobs.size + reader.jobs.size,
-    pins: pinsOf(machine, reader),
+    pins: Math.max(0, pinsOf(machine, reader) - machine.cuts.checkpointPins),
     drafts: node.drafts.open,
     'bytes of scripts': node.drafts.scriptBytes,
     'reader connections': reader.held.connections,

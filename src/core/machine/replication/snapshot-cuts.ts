@@ -38,6 +38,11 @@ export class SnapshotCuts {
     this.#state = state;
   }
 
+  /** The number of pins of the checkpoint that is being written. */
+  get checkpointPins(): number {
+    return [...this.#cuts.values()].find(({ isForFile }) => isForFile)?.parts.length ?? 0;
+  }
+
   /**
    * Keeps the committed version of one database readable, or of all databases for a snapshot (fsm.md §5). A snapshot
    * waits while only some of the log entries of a large transaction are committed.
