@@ -125,13 +125,13 @@ export function SqlView({ cluster, hash }: ViewProps) {
               )}
             </select>
           </label>
-          <label title="Read the replica on this node. This works without a leader, but the data may be slightly stale">
+          <label title="Read this node's own data. This works without a leader, but the data may be slightly stale">
             <input
               type="checkbox"
               checked={isLocal}
               onChange={({ currentTarget }) => setLocal(currentTarget.checked)}
             />{' '}
-            local replica
+            local data
           </label>
           <span class="quiet end">{canWrite ? 'Writes are allowed' : 'Read only'}</span>
         </div>

@@ -21,7 +21,7 @@ const MEGABYTE = 1024 * 1024;
 const DAMAGED =
   'some databases in the backup fail pragma integrity_check. They were backed up as they are, and the other databases are not affected';
 const MISMATCH =
-  'a replica differed from the leader, so later writes may be impossible to restore from the newest backup. A new backup is being made';
+  "a node's data differed from the leader's, so later writes may be impossible to restore from the newest backup. A new backup is being made";
 const REVERTED =
   'the backups have writes that this cluster lacks, as after a revert to a snapshot. New writes are not backed up until the first backup of a new line is finished';
 

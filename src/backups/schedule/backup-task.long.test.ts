@@ -221,7 +221,7 @@ test('a replica that has differed is a backup problem until a later backup exist
     status: async () => ({ ...(await node.status()), mismatchIndex: index }),
     isEnd: ({ problem, takenAfter }) => problems.push(problem) > 0 && takenAfter === index,
   });
-  expect(problems).toContainEqual(expect.stringContaining('a replica differed'));
+  expect(problems).toContainEqual(expect.stringContaining('data differed'));
   expect(readdirSync(storage.url)).toEqual([before, after]);
 });
 

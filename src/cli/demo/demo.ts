@@ -34,7 +34,7 @@ class Demo {
     const startedAt = performance.now();
     await loadOrders(clients, orders);
     const seconds = (performance.now() - startedAt) / 1000;
-    say(`${Math.round(ORDERS / seconds)} rows/s into three replicas`);
+    say(`${Math.round(ORDERS / seconds)} rows/s into three nodes`);
     await this.#runQueries(leader);
     await this.#killLeader(clients, leader, events);
     await this.#replaceMember(leader);
@@ -143,7 +143,7 @@ class Demo {
     say(
       style(
         'green',
-        'nothing was lost, no unexpected rows were stored, and all replicas are identical',
+        'nothing was lost, no unexpected rows were stored, and all nodes have the same data',
       ),
     );
     if (keep) {

@@ -73,7 +73,7 @@ async function proveReplicas(
     if (isSameIn(1) || performance.now() > deadline) {
       say('checksum of each replica:');
       sayTable(['node', 'index', 'pages', 'sha-256'], rows);
-      return isSameIn(1) && isSameIn(2) && isSameIn(3) ? [] : ['the replicas differ'];
+      return isSameIn(1) && isSameIn(2) && isSameIn(3) ? [] : ['the nodes have different data'];
     }
     await delay(100);
   }

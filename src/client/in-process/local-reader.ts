@@ -177,7 +177,7 @@ function refuseStale(
   const age = Number.isFinite(ageMs) ? `${Math.round(ageMs)} ms old` : 'of unknown age';
   throw new QuorateError(
     'TOO_STALE',
-    `this replica is ${age} and ${lag} log entries behind, which exceeds maxStaleness`,
+    `this node's data is ${age} and ${lag} log entries behind, which exceeds maxStaleness`,
     {
       retryable: true,
     },

@@ -14,5 +14,5 @@ export const QUARANTINED =
 export const MEMBER_LOST_ENTRIES =
   'a member has lost log entries that it had acknowledged: ' +
   'it was started on an old copy of its data directory, or lost part of it. ' +
-  'The leader is sending the entries again. Until then they have fewer replicas than they should, ' +
+  'The leader is sending the entries again. Until then they are on fewer nodes than they should be, ' +
   'and the member may also have forgotten a vote';

@@ -17,7 +17,7 @@ const REPAIRING =
   "this node's replica differs from the one on which a log entry was made. The node applies no more entries " +
   'until the leader has sent it a snapshot. Run quorate status, which says whose memory and disk to check';
 const NO_OTHER_VOTER =
-  'No other voter can repair this replica. Save the data with quorate dump --until-damage, or restore a backup';
+  "No other voter can repair this node's data. Save it with quorate dump --until-damage, or restore a backup";
 
 interface RepairedNode extends NodeContext {
   readonly otherMembers: OtherMembers;
