@@ -257,8 +257,10 @@ const EXERCISES: Record<AdjustableLimit, readonly [value: number, exercise: Exer
     1,
     (limits) => {
       const cluster = new SchemaCluster({ limits });
+      // Of the clients of one release that are gone, only one is kept anyway.
       for (const id of ['a', 'b', 'c']) {
-        cluster.enter({ id, kind: 'client', boot: 'b', release: '' }, new Release(FIRST));
+        const release = new Release({ ...FIRST, name: `0001_${id}` });
+        cluster.enter({ id, kind: 'client', boot: 'b', release: '' }, release);
         cluster.world.clock.advance(2 * LIMITS.schemaLeaseMs);
       }
       return Number(cluster.look('select count(*) from __quorate_schema_member')) < 3;
