@@ -226,6 +226,16 @@ describe('a database that does not exist', () => {
     expect(world.machine.createdEmpty.size).toBe(0);
   });
 
+  it('does not fail a read-only transaction by leaving between its BEGIN and its first query', () => {
+    const world = ready();
+    deleteDatabase(world);
+    world.settle();
+    const reader = new ReaderWorld(world.machine.directory, world.clock);
+    reader.rows('begin', A);
+    expect(namesAfterSearch(world)).toEqual([]);
+    expect(reader.rows('select count(*) from sqlite_schema', A)).toEqual([[0]]);
+  });
+
   it('stays while a reader has it pinned', () => {
     const world = ready();
     deleteDatabase(world);
