@@ -26,11 +26,13 @@ export async function startDevelopmentNode(
     const node = { ...must(settings.node), address, moved: true };
     return startConfiguredNode(node, settings.variables, { share, isDevelopment: true });
   };
-  const address = await freeAddress(await directoryAddress(dir, encryptionKey));
+  const stored = await directoryAddress(dir, encryptionKey);
+  const address =
+    stored === undefined ? await freeAddress() : onLoopback(parseAddress(stored).port);
+  // A node listens only once it has the directory, so another process of this project never takes the port away.
   const node = await startAt(address).catch(async (error: unknown) => {
-    if (codeOf(error) !== 'ADDRESS_IN_USE') throw error;
-    // A copy of the project has started at the same moment, and has found the same port free.
-    return await startAt(await freeAddress(undefined));
+    if (codeOf(error) !== 'ADDRESS_IN_USE' && codeOf(error) !== 'CANNOT_LISTEN') throw error;
+    return await startAt(await freeAddress());
   });
   if (node !== undefined)
     log('warn', `the development database is in ${dir}, at ${node.address}. It is not replicated`);
@@ -56,16 +58,14 @@ export async function startOrFindNode<T extends { readonly address: string }>(
   }
 }
 
-/** Returns a loopback address with the port of `preferred`, or with another port if that is taken. */
-async function freeAddress(preferred: string | undefined): Promise<string> {
-  const wanted = preferred === undefined ? 0 : parseAddress(preferred).port;
-  return `${HOST}:${await tryPort(wanted).catch(() => tryPort(0))}`;
+function onLoopback(port: number): string {
+  return `${HOST}:${port}`;
 }
 
-async function tryPort(wanted: number): Promise<number> {
+async function freeAddress(): Promise<string> {
   const server = createServer((socket) => socket.destroy());
-  await once(server.listen({ host: HOST, port: wanted, exclusive: true }), 'listening');
+  await once(server.listen({ host: HOST, port: 0, exclusive: true }), 'listening');
   const { port } = server.address() as AddressInfo;
   await once(server.close(), 'close');
-  return port;
+  return onLoopback(port);
 }

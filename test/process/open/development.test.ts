@@ -53,6 +53,19 @@ test('processes that start together share one node and its HTTP port, and one ta
     expect(await other.ask('query', COUNT)).toEqual([{ items: 3 }]);
 });
 
+test('the node keeps its port while scripts that start together pass it on', async () => {
+  const shop = new Shop();
+  const scripts = (count: number) =>
+    Promise.all(Array.from({ length: count }, () => shop.script(DEVELOPMENT, ADD)));
+  const runs = [...(await scripts(1)), ...(await scripts(4)), ...(await scripts(4))];
+  expect(runs.filter(({ code }) => code !== 0)).toEqual([]);
+  const addresses = runs.flatMap(
+    ({ stderr }) => stderr.match(/127\.0\.0\.1:\d+(?=\. It is not)/g) ?? [],
+  );
+  expect(addresses.length).toBeGreaterThan(2);
+  expect(new Set(addresses).size).toBe(1);
+});
+
 test('the node moves with its data when its port is taken', async () => {
   const shop = new Shop();
   const { stderr } = await shop.script(DEVELOPMENT, ADD);
