@@ -64,6 +64,8 @@ describe.each([{ threads: true }, { threads: false }])(
 
     it('name slow statements without their parameters', async () => {
       const db = nodes.leader.database('slow');
+      // The measurements name only databases that exist.
+      await db.execute('CREATE TABLE t (a)');
       const endless =
         'WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ?) SELECT count(*) FROM n';
       // Without threads it may not even take as long.
