@@ -27,7 +27,7 @@ jobs:
       image: node:24-bookworm
       # The process tests create network and mount namespaces.
       options: --init --cap-add NET_ADMIN --cap-add SYS_ADMIN --security-opt apparmor=unconfined
-    timeout-minutes: 90
+    timeout-minutes: ${{ inputs.release && 240 || 90 }}
     steps:
       - uses: actions/checkout@v6
         with:

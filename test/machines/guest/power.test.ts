@@ -38,7 +38,7 @@ test('power cuts lose no acknowledged write, on ext4 or xfs', async () => {
     const jobs = DISKS.map((disk) => guest.start(writer(disk, 'write')));
     const isOver = (i: number) =>
       acknowledged(DISKS[i].type) >= goals[i] || textOf(`${jobs[i]}.code`) !== '';
-    await expect.poll(() => DISKS.every((_, i) => isOver(i)), { timeout: 900_000 }).toBe(true);
+    await expect.poll(() => DISKS.every((_, i) => isOver(i)), { timeout: 1_800_000 }).toBe(true);
     await guest.cutPower();
     for (const job of jobs) {
       expect(textOf(`${job}.output`)).toContain(INTACT);

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { directoryForFile } from '../../support/temporary-directory.ts';
-import { Guest } from '../support/guest.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
+import { Guest } from './support/guest.ts';
 
 /* Containers with the memory that docs/operate/capacity.md allows: 350 MB, and the default of a quarter for pages. */
 
@@ -23,7 +23,7 @@ function start(n: number, limitMib: number, flags = ''): string {
   return `docker run --detach --name n${n} --network host --memory ${limitMib}m --memory-swap ${limitMib}m \
     --volume /root/key:/key --volume backups:/backups quorate \
     start --dir /data --address 127.0.0.1:900${n} --http 127.0.0.1:808${n} --key-file /key ${PATIENT} ${flags} >/dev/null
-    until curl -sf 127.0.0.1:808${n}/readyz >/dev/null; do ${isRunning(n)}; sleep 5; done`;
+    until curl -sf 127.0.0.1:808${n}/readyz >/dev/null; do ${isRunning(n)}; sleep 15; done`;
 }
 
 const isRunning = (n: number) => `[ $(docker inspect --format '{{.State.Running}}' n${n}) = true ]`;
@@ -46,12 +46,13 @@ afterAll(() => guest?.cutPower());
 
 test('nodes load more data than their memory, back it up and catch up, and are not killed', async () => {
   const backups = '--backup-every 24h --backup-to /backups/quorate --backup-key-file /key';
+  // Each look at the status starts Node, which takes the guest's only CPU from the nodes.
   await guest.run(`${start(1, LIMIT_MIB)}
     ${shell(1)} 'CREATE TABLE item (body)'
     for i in $(seq ${WRITES}); do echo '${LOAD}'; done | ${shell(1)}
     ${start(2, LIMIT_MIB, `--join 127.0.0.1:9001 ${backups}`)}
     until quorate status -s 127.0.0.1:9001 >status && grep -q 'newest backup: ' status; do
-      ${isRunning(1)}; ${isRunning(2)}; sleep 20
+      ${isRunning(1)}; ${isRunning(2)}; sleep 90
     done`);
   const count = await guest.run(`${shell(1)} 'SELECT count(*) FROM item'`);
   expect(count).toContain(String(WRITES * ROWS_PER_WRITE));
