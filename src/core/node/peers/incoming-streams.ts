@@ -2,6 +2,7 @@ import {
   assert,
   type Connection,
   type ConnectionEvents,
+  codeOf,
   type DecodeError,
   messageOf,
   type NodeId,
@@ -85,7 +86,7 @@ export class IncomingStreams {
     const former = this.#of(id).find(({ carriesMessages }) => carriesMessages);
     if (former === undefined) return;
     former.carriesMessages = false;
-    this.#node.transport.peers.get(id)?.peerReconnected();
+    this.#node.transport.peers.get(id)?.replace();
   }
 
   /** Limits the number of streams, whatever ids peers claim: closes the oldest to make room for `id`'s new one. */
@@ -362,9 +363,13 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     this.#connection.destroy();
   }
 
-  close(): void {
+  close(reason?: Error): void {
     this.#end();
     this.#events.ended();
+    // A clean end or a reset comes from the peer's host. Any other error means that it no longer answers at that address.
+    const hasTimedOut = reason !== undefined && codeOf(reason) !== 'ECONNRESET';
+    if (hasTimedOut && this.carriesMessages)
+      this.#node.transport.peers.get(this.from.id)?.replace();
   }
 
   #end(): void {

@@ -29,7 +29,7 @@ const WAS_ONLY_VOTER =
 
 interface CheckedNode extends DiallingNode {
   readonly transport: {
-    readonly peers: ReadonlyMap<NodeId, { peerReconnected(): void }>;
+    readonly peers: ReadonlyMap<NodeId, { replace(): void }>;
     drop(): void;
   };
   readonly streams: { end(peer: NodeId): void };
@@ -185,7 +185,7 @@ export class OldCopyCheck {
     this.#remember(answer);
     if (mark === undefined || mark === start.mark || raft.role !== 'leader') return;
     streams.end(id);
-    transport.peers.get(id)?.peerReconnected();
+    transport.peers.get(id)?.replace();
     consensus.step({ kind: 'restarted', peer: id });
   }
 

@@ -256,11 +256,12 @@ export class PeerConnection {
   }
 
   /**
-   * Called when the peer has restarted, or sends on a new connection although the end of its previous one never arrived.
-   * Its IP address may have changed, and this connection is dead then. Silence would not show that, since the peer is heard
-   * again. A young connection is kept, so that two nodes do not replace theirs in turn for ever.
+   * Called when the peer has restarted, or its own connection has timed out or been abandoned without an end. An IP address
+   * may have changed, and this connection is dead then too. Silence would not show that once the peer is heard again, nor would
+   * TCP's keep-alive, which skips a connection with unacknowledged data. A young connection is kept, so that two nodes do not
+   * replace theirs in turn for ever.
    */
-  peerReconnected(): void {
+  replace(): void {
     const { options, timers, transport } = this.#node;
     const ageMs = options.clock.now() - this.#openedAt;
     if (this.#connection === undefined || ageMs < timers.electionTimeoutMs) return;
