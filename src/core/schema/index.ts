@@ -10,7 +10,14 @@ export { judgeWithoutRows } from './migration/judge-without-rows.ts';
 export { type Release, releasesWithout } from './migration/judgement/releases.ts';
 export { baseline, control } from './migration/operator-commands.ts';
 export { readiness, waitError } from './migration/readiness.ts';
-export { leave, programUpTo, pruneRegistrations, register, report } from './migration/register.ts';
+export {
+  isRegistered,
+  leave,
+  programUpTo,
+  pruneRegistrations,
+  register,
+  report,
+} from './migration/register.ts';
 export { waitForLockOut } from './migration/renames/lock-out.ts';
 export { type LostRenames, lostRenames } from './migration/renames/lost-renames.ts';
 export {

@@ -8,7 +8,7 @@ const sendersOf = new WeakMap<object, Set<() => void>>();
 
 /**
  * Keeps a connection to the leader until the instance closes, so that the leader can take a missing connection for the
- * end of the process. The coordinator's rounds cannot do that: they are rarer, and wait for the write lock.
+ * end of the process. The coordinator's rounds cannot do that: they are rarer, and may wait for the write lock.
  */
 export function sendHeartbeats(
   { client, database, participant: { id, kind }, closing: { signal } }: Instance,

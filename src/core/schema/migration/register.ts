@@ -78,11 +78,7 @@ export function register(
     digests[program.manifest.namespace] = program.digest;
     if (storeParticipant(sql, participant, program, nowMs)) changed = true;
   }
-  sql.rows`update __quorate_schema_member set x = json_set(x, '$.followsRenames', ${Number(followsRenames)})
-    where id = ${participant.id} and x ->> 'followsRenames' is not ${Number(followsRenames)}`;
-  // A node keeps its id, so the row may be that of a build which sent heartbeats.
-  sql.rows`update __quorate_schema_member set x = json_set(x, '$.heartbeats', json(${String(heartbeats)}))
-    where id = ${participant.id} and ifnull(x ->> 'heartbeats', 0) <> ${Number(heartbeats)}`;
+  storeAbilities(sql, participant.id, followsRenames, heartbeats);
   for (const program of manifests) {
     const store = new SchemaStore(sql, program.manifest.namespace);
     if (retryAfterOlderClients(store, program, presence)) changed = true;
@@ -95,6 +91,37 @@ export function register(
   if (dropGoneReleases(sql, presence)) changed = true;
   if (changed) SchemaStore.touch(sql);
   return { declaration: declaration.id, namespaces, changed };
+}
+
+/** Whether an instance is already recorded with these lists of migrations. */
+export function isRegistered(sql: InternalSql, { participant, manifests }: Register): boolean {
+  if (!SchemaStore.exist(sql)) return false;
+  return manifests.every(({ manifest: { namespace }, digest }) => {
+    return new SchemaStore(sql, namespace).participant(participant.id)?.manifest === digest;
+  });
+}
+
+/** Reads before it writes, because an UPDATE needs the write lock even if it matches no row. */
+function storeAbilities(
+  sql: InternalSql,
+  id: string,
+  followsRenames: boolean,
+  heartbeats: boolean,
+): void {
+  const follows = Number(followsRenames);
+  if (
+    sql.has`select 1 from __quorate_schema_member where id = ${id} and x ->> 'followsRenames' is not ${follows}`
+  ) {
+    sql.rows`update __quorate_schema_member set x = json_set(x, '$.followsRenames', ${follows}) where id = ${id}`;
+  }
+  // A node keeps its id, so the row may be that of a build which sent heartbeats.
+  if (
+    sql.has`select 1 from __quorate_schema_member
+      where id = ${id} and ifnull(x ->> 'heartbeats', 0) <> ${Number(heartbeats)}`
+  ) {
+    sql.rows`update __quorate_schema_member set x = json_set(x, '$.heartbeats', json(${String(heartbeats)}))
+      where id = ${id}`;
+  }
 }
 
 /** Returns a registered instance's list of migrations, cut off after the one called `name`. Throws SCHEMA_TOO_OLD. */

@@ -27,6 +27,21 @@ export function write<T>(work: SchemaWork, run: (sql: InternalSql) => T, commits
   }
 }
 
+/** Runs a transaction without the write lock. Any write in it fails, as does every later one on this connection. */
+export function read<T>(work: SchemaWork, run: (sql: InternalSql) => T): T {
+  const { state, job, database, connection } = work;
+  return state.guard.run(job, () => {
+    connection.privileged = true;
+    connection.execute('PRAGMA query_only = 1; BEGIN');
+    try {
+      return run(new InternalSql(connection));
+    } finally {
+      if (!connection.autocommit) connection.execute('ROLLBACK');
+      job.observe(state.observedHead(database));
+    }
+  });
+}
+
 /** Runs a write transaction for which other writers wait at most `limitMs`. */
 export function writeWithin<T>(work: SchemaWork, limitMs: number, run: (sql: InternalSql) => T): T {
   const { session } = work.job;
