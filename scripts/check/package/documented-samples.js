@@ -142,9 +142,8 @@ const besideSetUp = (orm, use, files = {}) => ({
 const SURROUNDINGS = {
   README: { files: { 'migrations/0001_users.sql': USERS } },
   'transactions-tune-the-default-mode-with-pipelined': {
-    before: `import { startNode } from 'quorate';
-      const node = await startNode({ temporary: true });`,
-    after: "await db.transaction((tx) => tx.execute('CREATE TABLE t (x)'));",
+    before: "import { openDatabase } from 'quorate';",
+    after: "await db.transaction((tx) => tx.execute('CREATE TABLE t (x)')); await db.close();",
   },
   'consistency-synchronous-reads': {
     // A node learns the age of its copy from the first heartbeat.

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { sql } from 'drizzle-orm';
 import createKnex from 'knex';
 import { Kysely, sql as kyselySql } from 'kysely';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, expectTypeOf, test, vi } from 'vitest';
 import { quorateConnector } from '../../../dist/adapters/db0/index.js';
 import { drizzle } from '../../../dist/adapters/drizzle/index.js';
 import { quorateClient } from '../../../dist/adapters/knex/index.js';
@@ -11,7 +11,7 @@ import { QuorateDialect } from '../../../dist/adapters/kysely/index.js';
 import { createClient } from '../../../dist/adapters/libsql/index.js';
 import { PrismaQuorate } from '../../../dist/adapters/prisma/index.js';
 import { schemaAccess } from '../../../dist/client/index.js';
-import { type Database, openDatabase } from '../../../dist/index.js';
+import { type Database, openDatabase, type PlainRow } from '../../../dist/index.js';
 import { longTest } from '../../../test/support/long-test.ts';
 import { freePort } from '../../../test/support/processes/processes.ts';
 import { directoryForFile, directoryForTest } from '../../../test/support/temporary-directory.ts';
@@ -126,10 +126,31 @@ test.for([
   [{ name: 'shop', dir: 'data' }, 'no option dir'],
   [{ name: 'shop', migrations: {} }, 'the path of a folder'],
   [{ name: 'shop', consistency: 'strong' }, 'consistency'],
+  [{ name: 'shop', dates: 'utc' }, 'dates must be'],
   [{ name: 'shop', local: 'yes' }, 'local must be true or false'],
   [{ ...SHOP, release: 7 }, 'release'],
 ] as const)('%j is refused', async ([options, message]) => {
   await expect(Reflect.apply(openDatabase, undefined, [options])).rejects.toThrow(message);
+});
+
+test('it takes the options of a database', async () => {
+  const options = {
+    dates: 'sqlite',
+    integers: 'bigint',
+    timeoutMs: 60_000,
+    readFrom: 'any',
+  } as const;
+  await using database = await openDatabase({
+    ...SHOP,
+    ...options,
+    rows: 'plain',
+    pipelined: true,
+  });
+  await database.execute(ADD);
+  const rows = await database.query('select count(*) as items, ? as at from item', [new Date(0)]);
+  expectTypeOf(rows).toEqualTypeOf<PlainRow[]>();
+  expect(rows).toStrictEqual([{ items: 1n, at: '1970-01-01 00:00:00' }]);
+  expect(schemaAccess(database).defaults).toMatchObject({ ...options, pipelined: true });
 });
 
 test('QUORATE_CONSISTENCY overrides the option', async () => {

@@ -1,4 +1,5 @@
 import process from 'node:process';
+import type { PlainRow, PlainRows } from '../../client/public.ts';
 import {
   ANYTHING,
   checkOption,
@@ -24,6 +25,12 @@ const RULES: OptionRules<OpenOptions> = {
   migrations: ['the path of a folder', (value) => value === undefined || isText(value)],
   local: ['true or false', (value) => value === undefined || typeof value === 'boolean'],
   consistency: ANYTHING,
+  dates: ANYTHING,
+  integers: ANYTHING,
+  rows: ANYTHING,
+  timeoutMs: ANYTHING,
+  readFrom: ANYTHING,
+  pipelined: ANYTHING,
   release: ANYTHING,
   policy: ANYTHING,
   format: ANYTHING,
@@ -33,13 +40,16 @@ const RULES: OptionRules<OpenOptions> = {
   lenientUntil: ANYTHING,
 };
 
+/** Like the overload below, but with `rows: 'plain'`, so each row is a plain object. */
+export function openDatabase(
+  options: OpenOptions & PlainRows,
+): Promise<ApplicationDatabase<PlainRow>>;
 /**
  * Opens the application's database and applies its migrations. Environment variables decide whether this process runs a
  * member of a cluster, a client, a development node, or a test's database in memory (docs/build/open-database.md).
  *
  * Resolves when this instance can serve, or only waits for older instances to stop. There is no time limit. All calls
- * with one name return the same handle, also after a hot reload. Adapters that get this handle default to
- * `settleOutcomes`, and Drizzle's to `strictDates`.
+ * with one name return the same handle, also after a hot reload.
  *
  * Throws QuorateError: OPTIONS if the variables are missing or contradictory, and the errors of `startNode`,
  * `migrationsFromFolder` and `Schema.ready`.
@@ -47,6 +57,7 @@ const RULES: OptionRules<OpenOptions> = {
  * export const database = await openDatabase({ name: 'shop', migrations: 'drizzle' });
  * export const db = drizzle({ database, schema });
  */
+export function openDatabase(options: OpenOptions): Promise<ApplicationDatabase>;
 export async function openDatabase(options: OpenOptions): Promise<ApplicationDatabase> {
   checkOpenOptions(options);
   if (process.env.NEXT_PHASE === 'phase-production-build') return databaseDuringBuild(options.name);

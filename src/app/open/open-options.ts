@@ -1,9 +1,9 @@
-import type { Database, DatabaseOptions, SchemaOptions } from '../../client/public.ts';
+import type { Database, DatabaseOptions, Row, SchemaOptions } from '../../client/public.ts';
 import type { Readiness } from '../../common/base/public.ts';
 import type { MigrationsFromFolderOptions } from '../files/migration-files.ts';
 
 /** Options of `openDatabase`. All calls of a process that name one database must give the same options. */
-export interface OpenOptions extends MigrationsFromFolderOptions {
+export interface OpenOptions extends Omit<DatabaseOptions, 'schema'>, MigrationsFromFolderOptions {
   /** Name of the database. */
   readonly name: string;
   /** A folder of migration files, relative to the working directory. It is read by `migrationsFromFolder`, with the options of that function. */
@@ -22,7 +22,7 @@ export interface OpenOptions extends MigrationsFromFolderOptions {
 }
 
 /** The result of `openDatabase`. Closing the last one of a process also closes its node or its connections. */
-export interface ApplicationDatabase extends Database {
+export interface ApplicationDatabase<Default extends object = Row> extends Database<Default> {
   /**
    * Whether this instance can serve: it reaches a cluster with a leader, and the schema fits its migrations. Answers
    * within about two seconds, and never rejects.

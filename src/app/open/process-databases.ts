@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import process from 'node:process';
 import { graceOf, schemaAccess } from '../../client/index.ts';
-import type { CloseOptions, Database, Schema } from '../../client/public.ts';
+import type { CloseOptions, Database, DatabaseOptions, Schema } from '../../client/public.ts';
 import {
   notReady,
   overallReadiness,
@@ -65,7 +65,7 @@ export class ProcessDatabases {
 
   async #open(options: OpenOptions): Promise<Opened> {
     const { name, migrations: folder, release, policy } = options;
-    const consistency = consistencyOf(variablesOf(process.env)) ?? options.consistency;
+    const defaults = defaultsOf(options);
     // This comes first, so that a faulty folder leaves no data directory behind.
     const migrations = await declaredMigrations(options);
     const cluster = await this.#useCluster();
@@ -75,7 +75,7 @@ export class ProcessDatabases {
       const schema = cluster.isDevelopment
         ? undefined
         : migrations && { migrations, release, policy };
-      database = cluster.database(name, { consistency, schema });
+      database = cluster.database(name, { ...defaults, schema });
       await cluster.reached(database);
       if (database.schema !== undefined)
         await withMigrationNotice(database, untilServingOrWaiting(database.schema));
@@ -138,6 +138,13 @@ export class ProcessDatabases {
       await cluster?.close();
     });
   }
+}
+
+/** Returns the options that the database's calls have by default. */
+function defaultsOf(options: OpenOptions): Required<Omit<DatabaseOptions, 'schema'>> {
+  const { dates, integers, rows, timeoutMs, readFrom, pipelined } = options;
+  const consistency = consistencyOf(variablesOf(process.env)) ?? options.consistency;
+  return { consistency, dates, integers, rows, timeoutMs, readFrom, pipelined };
 }
 
 async function declaredMigrations(options: OpenOptions): Promise<Migrations | undefined> {
