@@ -16,17 +16,21 @@ import type { InspectedDirectory } from './inspect.ts';
 
 const SEARCH_MS = 60_000;
 const NAME_DESTINATION = 'To compare them, pass --backup-to';
+const MAKE_READABLE =
+  'To compare them, make them readable on this host, and pass --backup-to, --backup-key-file or the S3 credentials as needed';
 
 /** Where a recovery looks for backups. Whatever is missing comes from the survivor's data. */
 export interface BackupChoices extends Pick<BackupSchedule, 's3' | 'encryptionKey'> {
   readonly to: string | undefined;
   /** The flags that name the key files, for the suggested restore. */
   readonly keyFlags: readonly string[];
+  /** Backups that cannot be compared then give a warning, so that the operator still sees the plan. */
+  readonly isDryRun: boolean;
 }
 
 /**
  * Compares a survivor with the backups of its cluster, and returns a sentence with the result. Throws RECOVERY_REFUSED
- * if the backups have more.
+ * if the backups have more, or if that is unknown.
  */
 export async function compareWithArchive(
   survivor: InspectedDirectory,
@@ -40,14 +44,20 @@ export async function compareWithArchive(
     recorded = await readRecorded(survivor, member.id, encryptionKey);
   } catch (error) {
     if (given.to === undefined)
-      return `Warning: it is UNKNOWN whether the backups have later writes (${messageOf(error)}). ${NAME_DESTINATION}.`;
+      return refuseUnknown(
+        `it is UNKNOWN whether the backups have later writes (${messageOf(error)}). ${NAME_DESTINATION}`,
+        given,
+      );
   }
   const { cluster, destination } = recorded ?? {};
   const to = given.to ?? destination?.to;
   if (to === undefined) {
     return recorded === undefined
       ? `This node knows of no scheduled backups. If there are any, they may have later writes. ${NAME_DESTINATION}.`
-      : `Warning: it is UNKNOWN whether the backups have later writes, because ${directory} does not say where they are. ${NAME_DESTINATION}.`;
+      : refuseUnknown(
+          `it is UNKNOWN whether the backups have later writes, because ${directory} does not say where they are. ${NAME_DESTINATION}`,
+          given,
+        );
   }
   const known = to === destination?.to ? destination.s3 : undefined;
   const endpoint = given.s3?.endpoint ?? known?.endpoint;
@@ -56,7 +66,7 @@ export async function compareWithArchive(
   const archive = await findArchiveEnd(source, cluster, timeLimit(SEARCH_MS));
   const further = furtherOf(archive, { lastIndex, lastTerm, commit: committed });
   if (archive.end === undefined || further === 'unknown')
-    return `Warning: ${unknownArchiveText(archive)}.`;
+    return refuseUnknown(`${unknownArchiveText(archive)}. ${MAKE_READABLE}`, given);
   const { index, time } = archive.end;
   if (further === 'survivor')
     return `The backups in ${to} end at log entry ${index}, and have nothing that this node lacks.`;
@@ -74,6 +84,13 @@ export async function compareWithArchive(
       'To give up those writes, add --ignore-backups. To keep them, restore the backups instead, and then start this node with the new directory, and the others with empty ones: ' +
       shellCommand`"quorate restore --dir ${dir} ${flags} ${given.keyFlags} ${to}"`,
   );
+}
+
+/** Throws RECOVERY_REFUSED. In a dry run, returns a warning of that refusal. */
+function refuseUnknown(why: string, { isDryRun }: BackupChoices): string {
+  const text = `${why}. To recover without the writes that only the backups may have, add --ignore-backups`;
+  if (isDryRun) return `Warning: the recovery would be refused, since ${text}.`;
+  throw refused(text);
 }
 
 /** Returns undefined if no member had scheduled backups, as far as the survivor knows. */

@@ -44,7 +44,7 @@ export interface RecoveryPlan {
 
 /**
  * Plans the recovery of a cluster that has lost a majority of its voters: compares the surviving members and selects
- * the one with the newest log, unless the backups reach further. Changes nothing. Throws
+ * the one with the newest log, unless the backups may reach further. Changes nothing. Throws
  * RECOVERY_REFUSED with the reason, and the errors of `inspectDirectory`.
  */
 export async function planRecovery(

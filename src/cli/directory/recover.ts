@@ -26,7 +26,8 @@ export const recoverCommand: Command = {
     '"quorate inspect DIR --json" from that host, or give the end of its log as NAME=TERM:ENTRY. If another host ' +
     'has the newest log, the command says so and changes nothing.\n\n' +
     'If the backups have writes that the survivors lack, it also changes nothing, and prints the command that restores ' +
-    'them. If it cannot read the backups, it says so and goes on.\n\n' +
+    'them. It refuses too if the cluster has scheduled backups and it finds none that it can read; --dry-run then ' +
+    'still shows the plan.\n\n' +
     'If the command is interrupted, you can run it again: the directory is either unchanged or fully recovered. ' +
     'Afterwards, never start a member with its old data directory.',
   options: {
@@ -36,7 +37,7 @@ export const recoverCommand: Command = {
       'if the log is damaged, keep everything before the damage and give up the rest',
     '--offline':
       'do not check whether the other members are still running; use this if other servers now have their addresses',
-    '--ignore-backups': 'recover even if the backups have later writes',
+    '--ignore-backups': 'recover even if the backups have later writes, or cannot be read',
     '--backup-to DIR|s3://BUCKET/PREFIX':
       'backup destination to compare with; default: the one that the cluster has used',
     ...BACKUP_KEY_OPTION,
@@ -59,6 +60,7 @@ async function runRecover(input: CommandInput): Promise<number> {
     s3: s3Of(input),
     encryptionKey: keyFileOf(input, 'backup-key-file'),
     keyFlags: input.words(['key-file', 'backup-key-file']),
+    isDryRun: input.has('dry-run'),
   };
   const choices = {
     isOffline: input.has('offline'),

@@ -40,7 +40,7 @@ async function untilArchived(address: string): Promise<void> {
   });
 }
 
-test('status and recover lead to the backups if they have more, and say so if they cannot read them', async () => {
+test('status and recover lead to the backups if they have more, and recover refuses if it cannot read them', async () => {
   const [lost, address] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
   const flags = ['--roles', 'manual', '--backup-every', '365d', '--backup-to', at('backups')];
   writeFileSync(at('key'), 'ab'.repeat(32), { mode: 0o600 });
@@ -80,6 +80,12 @@ test('status and recover lead to the backups if they have more, and say so if th
     code: 0,
     stdout: expect.stringContaining('UNKNOWN whether the backups'),
   });
+  const unseen = await quorateInProcess(['recover', at('older')]);
+  expect(unseen.code).toBe(1);
+  expect(unseen.stderr).toMatch(/RECOVERY_REFUSED.*UNKNOWN whether the backups.*--ignore-backups/s);
+  cpSync(at('older'), at('given-up'), { recursive: true });
+  const accepted = await quorateInProcess(['recover', at('given-up'), '--ignore-backups']);
+  expect(accepted).toMatchObject({ code: 0, stdout: expect.stringContaining('Done.') });
   expect(await recover('older', '--backup-to', at('moved'))).toMatchObject({ code: 1 });
   renameSync(at('moved'), at('backups'));
 
