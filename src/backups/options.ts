@@ -46,7 +46,10 @@ export interface RestoreOptions {
   readonly databases: Readonly<Record<string, string>>;
   /** Encrypts the directory, like the option of the same name of `startNode`. */
   readonly encryptionKey?: string | undefined;
-  /** Accepts tables, indexes, views and triggers that this SQLite build cannot run; they fail on use. Default false. */
+  /**
+   * Accepts files that fail SQLite's integrity check, and tables, indexes, views and triggers that this SQLite build
+   * cannot run, which fail on use. Default false.
+   */
   readonly allowUnusable?: boolean | undefined;
   /** Cancels the restore; the directory is empty again afterwards. */
   readonly signal?: AbortSignal | undefined;

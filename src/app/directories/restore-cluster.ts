@@ -6,7 +6,7 @@ import type { RestoreOptions, RestoreResult } from '../options.ts';
 
 /**
  * Creates the data directory of a new cluster, with databases from SQLite files of any size. The files are only
- * read, and not checked for damage inside. Start the first node with `startNode` and the same `dir` and `address`;
+ * read, and must pass SQLite's integrity check. Start the first node with `startNode` and the same `dir` and `address`;
  * others join it. Throws QuorateError: ALREADY_BOOTSTRAPPED, BAD_ADDRESS, DATABASE_NAME, NOT_A_DATABASE,
  * SCHEMA_UNUSABLE, FILE_FAILED, DIRECTORY_LOCKED, DIRECTORY_UNUSABLE, DISK_FULL, DISK_FAILED.
  * @example

@@ -1,9 +1,10 @@
-import type { Stats } from 'node:fs';
+import { existsSync, type Stats } from 'node:fs';
 import { type FileHandle, open, realpath, stat } from 'node:fs/promises';
-import { dirname, relative, resolve } from 'node:path';
+import { dirname, join, relative, resolve } from 'node:path';
 import {
   type BackupChoice,
   damageRefusal,
+  MANIFEST,
   type RestoreSource,
   withRestoreSource,
   workingCopy,
@@ -86,6 +87,12 @@ async function checkVacant(
       'FILE_EXISTS',
       `${path} exists, and is not a file: name a file to write`,
     );
+  if (old !== undefined && existsSync(join(dirname(path), MANIFEST))) {
+    throw new QuorateError(
+      'FILE_EXISTS',
+      `${path} exists in the folder of a backup, where no file is replaced, since the backup may need it: write the file to another folder`,
+    );
+  }
   if (!replace && (await location.isTaken(location.name))) throw exists(path);
   for (const suffix of ['-wal', '-journal']) {
     if (!(await location.isTaken(location.name + suffix))) continue;

@@ -48,6 +48,7 @@ export interface RestoreBackupOptions extends Omit<RestoreOptions, 'databases'> 
   readonly s3?: S3Options | undefined;
   /** Text of the key file with which the backup was encrypted. */
   readonly backupKey?: string | undefined;
+  readonly buildProgress?: BuildProgress | undefined;
 }
 
 export interface RestoredBackup extends RestoreResult {
@@ -116,7 +117,7 @@ function checkApart(dir: string, storage: string): void {
 
 /** Which databases to take from backups, and from which moment. */
 export interface WantedDatabases
-  extends Pick<RestoreBackupOptions, 'at' | 'only' | 'except' | 'signal'> {
+  extends Pick<RestoreBackupOptions, 'at' | 'only' | 'except' | 'signal' | 'buildProgress'> {
   /** Directory for temporary files. */
   readonly temporary: string;
   /** Refuse an `at` that the log of the backups has not reached, instead of taking the newest state. */
@@ -124,7 +125,6 @@ export interface WantedDatabases
   /** Runs no integrity check, so that only the damage that the manifest records is reported. */
   readonly skipsCheck?: boolean | undefined;
   readonly sizeRefusal?: SizeRefusal | undefined;
-  readonly buildProgress?: BuildProgress | undefined;
 }
 
 /** The wanted databases of a backup, as they were at the wanted moment. */

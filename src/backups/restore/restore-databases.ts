@@ -1,6 +1,7 @@
 import { logIndex, QuorateError, TOKENS_DATABASE } from '../../common/base/index.ts';
 import { checkAborted } from '../../common/platform/index.ts';
 import { bootstrapWithDatabases } from '../../core/node/index.ts';
+import { refuseDamage } from '../files/damaged-files.ts';
 import type { DatabaseFile, openDatabaseFile } from '../files/database-file.ts';
 import { LibsqlIndexes } from '../files/libsql-indexes.ts';
 import { refuseUnusableObjects } from '../files/unusable-objects.ts';
@@ -10,7 +11,8 @@ import { tokensIn } from './restored-tokens.ts';
 
 /**
  * Fills a directory with databases of an earlier cluster. They keep their names, even those that are no longer allowed
- * for new databases. With `onUnusable`, a schema that cannot work is reported to it, and refused only if all have one.
+ * for new databases. `onUnusable` is for those of a scheduled backup, whose integrity the caller has checked: a schema
+ * that cannot work is reported to it, and refused only if all have one.
  */
 export async function restoreDatabases(
   { disk, identity }: NewDirectory,
@@ -34,6 +36,13 @@ export async function restoreDatabases(
     if (options.allowUnusable !== true) checkSchemas(files, onUnusable);
     const libsqlIndexes = new LibsqlIndexes();
     const databases = files.map((file) => libsqlIndexes.converted(file));
+    if (options.allowUnusable !== true && onUnusable === undefined) {
+      // A file of libSQL fails the check because of the indexes just converted.
+      const unconverted = files.filter((file, i) => file === databases[i]);
+      await refuseDamage(unconverted, 'Repair it, restore another file', signal).finally(() =>
+        checkAborted(signal, 'the restore'),
+      );
+    }
     const tokens = files.filter(({ name }) => name === TOKENS_DATABASE).flatMap(tokensIn);
     totalPages = files.reduce((sum, { pages }) => sum + pages, 0);
     checkAborted(signal, 'the restore');

@@ -4,11 +4,11 @@ import type {
   DatabaseRestoreOptions,
   DatabaseRestoreResult,
 } from '../../client/public.ts';
-import { CLAIMS_DATABASE, QuorateError, TOKENS_DATABASE } from '../../common/base/index.ts';
+import { CLAIMS_DATABASE, TOKENS_DATABASE } from '../../common/base/index.ts';
 import { RESTORE_STEP_PAGES } from '../../common/wire/index.ts';
 import { outdatedIndexWarnings } from '../compat/restore/full-text-up-to-build-6.ts';
-import { checkFiles } from '../files/check-files.ts';
-import { type DatabaseFile, openDatabaseFile } from '../files/database-file.ts';
+import { refuseDamage } from '../files/damaged-files.ts';
+import { openDatabaseFile } from '../files/database-file.ts';
 import { openImportedFile } from '../files/imported-file.ts';
 import { LibsqlIndexes } from '../files/libsql-indexes.ts';
 import { refuseUnusableObjects } from '../files/unusable-objects.ts';
@@ -18,6 +18,8 @@ import { damageRefusal } from './restore-backup.ts';
 import { isFileSource, type RestoreSource, withRestoreSource } from './restore-source.ts';
 import { restoredTokenNotes } from './restored-tokens.ts';
 import { previewTables } from './table-preview.ts';
+
+const DAMAGE_REMEDIES = 'Restore another file, restore only the intact tables (tables, --table)';
 
 /** Implements `Database.restore`. */
 export async function restoreRunning(
@@ -86,7 +88,7 @@ export async function restoreFromSource(
     const content = new LibsqlIndexes().converted(file);
     // Backups have been checked already, and a file of libSQL fails the check because of the indexes just converted.
     const isSuspect = isChecked && backup === undefined && content === file;
-    const approval = isSuspect ? refuseDamage(file, check.signal) : undefined;
+    const approval = isSuspect ? refuseDamage([file], DAMAGE_REMEDIES, check.signal) : undefined;
     approval?.catch(() => undefined);
     const handle = databaseHandleOf(client);
     const { rebuilt, ...restored } = await sendRestore(handle, {
@@ -111,17 +113,4 @@ export async function restoreFromSource(
     check.abort();
     await file.close();
   }
-}
-
-/** A damaged file must not replace a database that is in use. Throws NOT_A_DATABASE. */
-async function refuseDamage({ path, source }: DatabaseFile, signal: AbortSignal): Promise<void> {
-  const [{ problem }] = await checkFiles(
-    { integrity: true, isUrgent: true, files: [source] },
-    signal,
-  );
-  if (problem === undefined) return;
-  throw new QuorateError(
-    'NOT_A_DATABASE',
-    `${path} fails SQLite's integrity check: ${problem}. Restore another file, restore only the intact tables (tables, --table), or skip the check (allowUnusable, --allow-unusable) and run REINDEX before you query the database`,
-  );
 }

@@ -1,3 +1,4 @@
+import process from 'node:process';
 import type { BuildProgress } from '../../backups/index.ts';
 import { printable, QuorateError } from '../../common/base/index.ts';
 import { answerTo } from '../terminal/confirm.ts';
@@ -6,13 +7,18 @@ import { pagesDoneText } from '../terminal/page-progress.ts';
 import { ProgressLine } from '../terminal/progress-line.ts';
 
 const TICK_MS = 250;
+const LOG_EVERY_MS = 15_000;
 const ERASE_REST_OF_LINE = '\x1b[K';
 
-/** Shows on a terminal what a restore or copy is doing, and for how long it has run. */
+/**
+ * Shows what a restore or copy is doing, and for how long it has run: in one line on a terminal, and elsewhere with a new
+ * line now and then.
+ */
 export class RestoreProgress {
   readonly #line = new ProgressLine();
   readonly #beganAt = performance.now();
   readonly #timer = setInterval(() => this.#show(), TICK_MS);
+  #loggedAt = this.#beganAt;
   #isAsking = false;
   #describe = (): string => 'connecting';
 
@@ -33,8 +39,14 @@ export class RestoreProgress {
 
   #show(): void {
     if (this.#isAsking) return;
-    const seconds = Math.floor((performance.now() - this.#beganAt) / 1000);
-    this.#line.show(() => `${printable(this.#describe())} (${seconds} s)${ERASE_REST_OF_LINE}`);
+    const now = performance.now();
+    const text = (): string =>
+      `${this.#describe()} (${Math.floor((now - this.#beganAt) / 1000)} s)`;
+    if (process.stderr.isTTY) this.#line.show(() => printable(text()) + ERASE_REST_OF_LINE);
+    else if (now - this.#loggedAt >= LOG_EVERY_MS) {
+      this.#loggedAt = now;
+      this.warn(text());
+    }
   }
 
   /** Prints a line to standard output. */

@@ -27,8 +27,9 @@ import { startingDevelopmentNode, withDevelopmentNode } from '../development-nod
 import { isPattern } from '../each-database.ts';
 import { reportTable } from '../tables/format-table.ts';
 import { printResult } from '../terminal/output.ts';
-import { copyPages, pagesText } from '../terminal/page-progress.ts';
+import { pagesText } from '../terminal/page-progress.ts';
 import { targetOf } from './backup-choice.ts';
+import { type RestoreProgress, withRestoreProgress } from './restore-progress.ts';
 import { RUNNING_OPTIONS, type RunningRestore, restoreIntoCluster } from './restore-running.ts';
 import { FILE_OPTIONS, restoreIntoFile } from './restore-to-file.ts';
 
@@ -88,8 +89,7 @@ export const restoreCommand: Command = {
     'you restore under a new name with --as. Other databases are not affected. The command first says what it ' +
     'replaces and whether that can be undone, and asks for confirmation on a terminal.\n\n' +
     'With --dir, an empty directory becomes the data directory of the first node of a new cluster. Afterwards, ' +
-    'start that node with the same --dir and --address, and let the other nodes join it. In this mode, SQLite ' +
-    "files are not checked for corruption; check them with sqlite3 FILE 'pragma integrity_check'.\n\n" +
+    'start that node with the same --dir and --address, and let the other nodes join it.\n\n' +
     'With --output, one database of any size is checked and written to a plain SQLite file, which appears either ' +
     'complete or not at all. That needs no cluster. To query a backup without keeping a file, use quorate shell --backup.',
   ...groupedOptions([
@@ -164,10 +164,12 @@ async function runRestore(input: CommandInput): Promise<number> {
   const id = input.parsed('id', parseId);
   const databases = from === undefined ? namedFiles(input.positionals) : {};
   const allowUnusable = input.has('allow-unusable');
-  return await copyPages(async (signal, progress) => {
+  const create = async (signal: AbortSignal, shown: RestoreProgress): Promise<string> => {
     const encryptionKey = keyFileOf(input);
     const backupKey = keyFileOf(input, 'backup-key-file');
+    const progress = shown.pagesOf(`writing ${dir}`);
     const options = { dir, address, id, encryptionKey, allowUnusable, signal, progress };
+    shown.phase = from === undefined ? 'checking the files' : `reading ${from}`;
     if (from === undefined) {
       const restored = await restoreCluster({ ...options, databases });
       return input.has('json') ? JSON.stringify(restored) : describeNewCluster(options, restored);
@@ -182,13 +184,21 @@ async function runRestore(input: CommandInput): Promise<number> {
       only,
       except,
       s3,
+      buildProgress: shown.follow,
     });
-    for (const each of restored.notes) console.error(printable(`quorate: ${each}`));
+    for (const each of restored.notes) shown.warn(each);
     if (input.has('json')) return JSON.stringify(restored);
     const moment = isoOf(restored.loggedTo);
     const log = moment === undefined ? '' : `: restored to the state at ${moment}`;
     return `backup ${restored.backup}${log}\n${describeNewCluster(options, restored)}`;
-  });
+  };
+  return await withRestoreProgress(
+    async (signal, shown) => {
+      shown.print(await create(signal, shown));
+      return 0;
+    },
+    () => 'no partial files were left behind',
+  );
 }
 
 async function moveIntoCluster(input: CommandInput, wanted: RunningRestore): Promise<number> {

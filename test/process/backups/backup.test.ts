@@ -203,6 +203,10 @@ test('files that a cluster cannot use as a database are refused, and the directo
   expect(await refused(changed('pages', byte(16, 32)))).toMatch('malformed');
   expect(await refused(changed('utf16', byte(59, 2)))).toMatch('UTF-16');
   expect(await refused(changed('cut', (bytes) => bytes.subarray(0, 4_096)))).toMatch('truncated');
+  const zeroed = changed('zeroed', (bytes) => bytes.fill(0, 4_096, 8_192));
+  expect(await refused(zeroed)).toMatch(/zeroed fails SQLite's integrity check.*allowUnusable/s);
+  const anyway = { dir: file('damaged'), address, databases: { app: zeroed }, allowUnusable: true };
+  expect(await restoreCluster(anyway)).toMatchObject({ databases: [{ name: 'app' }] });
   expect(await refused(file('missing'))).toMatch('cannot be read');
   const aborted = restoreCluster({
     dir: file('free'),

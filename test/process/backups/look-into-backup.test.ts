@@ -239,6 +239,24 @@ test('a file for BI tools is refreshed atomically, and only on request', async (
   expect(fs.readdirSync(file('reports'))).toEqual(['app.sqlite']);
 });
 
+test('no file of a backup is replaced, also through a link, but a new one may be written beside it', async () => {
+  const [name] = fs.readdirSync(backups).filter((each) => /^\d{4}-/.test(each));
+  const folder = file(join('downloads', name));
+  fs.cpSync(join(backups, name), folder, { recursive: true });
+  const own = join(folder, 'app.sqlite');
+  const before = fs.readFileSync(own);
+  fs.symlinkSync(own, file('link.sqlite'));
+  for (const path of [own, file('link.sqlite')]) {
+    const refused = await output(path, '--replace');
+    expect(refused).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('folder of a backup'),
+    });
+  }
+  expect(fs.readFileSync(own).equals(before)).toBe(true);
+  expect(await output(join(folder, 'for-support.db'), '--replace')).toMatchObject({ code: 0 });
+});
+
 test('deleted rows are put back without undoing later writes, or not at all', async () => {
   const [select, insert] = blocksUnder('operate/restore-a-database.md', 'Put deleted rows back');
   const app = node.database('app');
