@@ -289,6 +289,7 @@ test('parameters keep each part of their context', () => {
     counters: fc.constantFrom(counters, undefined),
     timeZone: fc.constantFrom('Europe/Berlin', undefined),
     firstRowOnly: fc.boolean(),
+    hasDefaultDate: fc.boolean(),
   });
   fc.assert(
     fc.property(parameters, contexts, (sent, context) => {
@@ -296,7 +297,7 @@ test('parameters keep each part of their context', () => {
       writeParameters(writer, { ...sent, context });
       const reader = new ByteReader(writer.finish());
       const read = readParameters(reader);
-      expect(read.context ?? { firstRowOnly: false }).toEqual(context);
+      expect(read.context ?? { firstRowOnly: false, hasDefaultDate: false }).toEqual(context);
       expect([read.kind, reader.offset]).toEqual([sent.kind, reader.bytes.length]);
     }),
   );

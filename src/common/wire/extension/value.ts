@@ -21,6 +21,8 @@ export interface StatementContext {
   readonly timeZone?: string | undefined;
   /** Whether a SELECT ends after its first row. Other statements always run to their end. */
   readonly firstRowOnly?: boolean | undefined;
+  /** Whether a parameter is a `Date` for which the application has chosen no format. It is then an ISO string. */
+  readonly hasDefaultDate?: boolean | undefined;
 }
 
 /** SQL parameters, by position or by name (a prefix like `:` is optional). `exact` sends whole numbers as floats. */
@@ -44,7 +46,8 @@ const NAMED = 1;
 const COUNTED = 2;
 const ZONED = 4;
 const FIRST_ROW_ONLY = 8;
-const ALL_FLAGS = NAMED | COUNTED | ZONED | FIRST_ROW_ONLY;
+const DEFAULT_DATE = 16;
+const ALL_FLAGS = NAMED | COUNTED | ZONED | FIRST_ROW_ONLY | DEFAULT_DATE;
 
 /** Appends the protocol's *bytes* field: length, content, padding. */
 export function writeBytes(writer: ByteWriter, bytes: Uint8Array): void {
@@ -236,9 +239,13 @@ export function readParameters(reader: ByteReader): ExtensionParameters {
 }
 
 function writeContext(writer: ByteWriter, flags: number, context: StatementContext): void {
-  const { counters, timeZone, firstRowOnly } = context;
+  const { counters, timeZone, firstRowOnly, hasDefaultDate } = context;
   writer.u32(
-    flags | (counters ? COUNTED : 0) | (timeZone ? ZONED : 0) | (firstRowOnly ? FIRST_ROW_ONLY : 0),
+    flags |
+      (counters ? COUNTED : 0) |
+      (timeZone ? ZONED : 0) |
+      (firstRowOnly ? FIRST_ROW_ONLY : 0) |
+      (hasDefaultDate ? DEFAULT_DATE : 0),
   );
   if (counters) COUNTERS.write(writer, counters);
   if (timeZone) writeString(writer, timeZone);
@@ -249,6 +256,7 @@ function readContext(reader: ByteReader, flags: number): StatementContext {
     counters: flags & COUNTED ? COUNTERS.read(reader) : undefined,
     timeZone: flags & ZONED ? readName(reader) : undefined,
     firstRowOnly: (flags & FIRST_ROW_ONLY) !== 0,
+    hasDefaultDate: (flags & DEFAULT_DATE) !== 0,
   };
 }
 
