@@ -82,6 +82,8 @@ describe('short reads', () => {
       "select x from t where x like '%t%w%o%'",
       "select instr(x, 'w') from t",
       "select replace(x, 'w', 'v') from t",
+      'select quorate_casefold(x) from t',
+      'select quorate_search_key(x) from t',
       'select y from t',
       'select',
       '',
@@ -102,15 +104,28 @@ describe('short reads', () => {
     expect(reads.answer('select x from t', [1n])).toBeUndefined();
   });
 
-  it('build JSON and search a full-text index, but leave ranking to a reader', () => {
+  it('build JSON', () => {
     const reads = new Reads();
-    reads.change('create virtual table words using fts5(x)');
-    reads.change('insert into words select x from t');
     expect(reads.rows('select json_group_array(json_array(x)) from t')).toEqual([
       ['[["one"],["two"]]'],
     ]);
-    expect(reads.rows("select x from words where words match 'tw*'")).toEqual([['two']]);
-    expect(reads.answer("select x from words('two') order by rank")).toBeUndefined();
+  });
+
+  it('leave every way to search a full-text index to a reader (M8)', () => {
+    const reads = new Reads();
+    reads.change('create virtual table words using fts5(x)');
+    reads.change('insert into words select x from t');
+    reads.change('create virtual table terms using fts5vocab(words, instance)');
+    reads.change("create view found as select x from words('NEAR(two two)')");
+    const searches = [
+      "select x from words where words match 'NEAR(two two)'",
+      "select x from words where words = 'NEAR(two two)'",
+      "select count(*) from words('NEAR(two two)')",
+      'select x from found',
+      'select term from terms',
+    ];
+    expect(searches.filter((sql) => reads.answer(sql) !== undefined)).toEqual([]);
+    expect(reads.rows('select x from t where id = 1')).toEqual([['one']]);
   });
 
   it('decline a query when its time is over, even within one operation', () => {
