@@ -124,6 +124,20 @@ test('keys come first, half a key is refused, and so is an agent across the netw
   expect(sourceOf().kind).toBe('keys');
 });
 
+test('a profile is refused, and not replaced by the role of the container', () => {
+  const sourceOf = () => s3Settings('s3://bucket').credentials.kind;
+  useContainerAgent();
+  for (const unset of ['', 'default']) {
+    vi.stubEnv('AWS_PROFILE', unset);
+    expect(sourceOf()).toBe('container');
+  }
+  vi.stubEnv('AWS_PROFILE', 'archive');
+  expect(sourceOf).toThrow('AWS_PROFILE is not supported');
+  vi.stubEnv('AWS_ACCESS_KEY_ID', 'id');
+  vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'secret');
+  expect(sourceOf()).toBe('keys');
+});
+
 test("the token of a service account goes to the endpoint that Amazon's clients would choose", () => {
   // Only settings are read here. Nothing is sent.
   const hosts = () => {

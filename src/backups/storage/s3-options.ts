@@ -110,12 +110,23 @@ function credentialsOf(url: string, region: string, options: S3Options): Credent
     const sessionToken = (own ? options.sessionToken : given(env.AWS_SESSION_TOKEN)) ?? '';
     return { kind: 'keys', accessKeyId, secretAccessKey, sessionToken };
   }
+  refuseProfile(url);
   // Half a key is a mistake, and no reason to act under another identity.
   const hasNoKey = accessKeyId === undefined && secretAccessKey === undefined;
   const source = hasNoKey ? (webIdentity(region) ?? containerAgent()) : undefined;
   if (source !== undefined) return source;
   throw wrong(
     `${url} needs credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the environment, or pass the options s3.accessKeyId and s3.secretAccessKey`,
+  );
+}
+
+/** Amazon's clients prefer a profile to a role, so ignoring the profile would mean acting under another identity. */
+function refuseProfile(url: string): void {
+  const profile = given(process.env.AWS_PROFILE) ?? 'default';
+  if (profile === 'default') return;
+  throw wrong(
+    `${url} needs credentials, but AWS_PROFILE is not supported, because Quorate does not read the files in ~/.aws. ` +
+      `Put the profile's key into the environment with: eval "$(aws configure export-credentials --format env)". To use the role of this container instead, unset AWS_PROFILE`,
   );
 }
 
