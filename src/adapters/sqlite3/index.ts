@@ -2,8 +2,9 @@
  * The interface of the package `sqlite3`.
  * @module quorate/sqlite3
  */
+import { resolve } from 'node:path';
 import type { Transactional, TransactionOptions } from '../../client/public.ts';
-import { QuorateError, RESULT_CODES } from '../../common/base/index.ts';
+import { must, QuorateError, RESULT_CODES } from '../../common/base/index.ts';
 import { openInMemory } from '../driver/index.ts';
 import { cachedOf } from './cached.ts';
 import { CallbackDatabase, OPEN_MODES } from './callback-database.ts';
@@ -36,7 +37,8 @@ export interface Sqlite3Config {
 }
 
 /**
- * Returns a replacement for the package `sqlite3` that uses a Quorate database.
+ * Returns a replacement for the package `sqlite3` that uses a Quorate database. The first file that is opened stands for
+ * that database, and any other file is refused.
  * @example new Sequelize({ dialect: 'sqlite', storage: 'quorate', dialectModule: sqlite3({ database: db }) });
  */
 export function sqlite3({
@@ -45,20 +47,24 @@ export function sqlite3({
   settleOutcomes = true,
   driverDefaults = false,
 }: Sqlite3Config): Sqlite3Module {
+  let ownPath: string | undefined;
   class Database extends CallbackDatabase {
     constructor(filename: string, ...rest: unknown[]) {
-      if (filename === ':memory:' && typeof rest[0] === 'number') throw defaultStorage();
-      const open = async () =>
-        filename === ':memory:'
-          ? { ...(await openInMemory()), transaction }
-          : { database, transaction, settleOutcomes };
+      const path = pathOf(filename);
+      if (path === undefined && typeof rest[0] === 'number') throw defaultStorage(filename);
+      ownPath ??= path;
+      const open = async () => {
+        if (path === undefined) return { ...(await openInMemory()), transaction };
+        if (path !== ownPath) throw secondFile(path, must(ownPath));
+        return { database, transaction, settleOutcomes };
+      };
       const settingsOf = driverDefaults ? () => open().then(withPackageDefaults) : open;
       super(settingsOf, filename, rest, { driverDefaults });
     }
   }
   const module: Sqlite3Module = {
     Database,
-    cached: cachedOf(Database, (filename) => (filename === ':memory:' ? undefined : filename)),
+    cached: cachedOf(Database, pathOf),
     ...OPEN_MODES,
     ...RESULT_CODES,
     verbose: () => module,
@@ -66,10 +72,22 @@ export function sqlite3({
   return module;
 }
 
+/** Returns undefined for a private database. */
+function pathOf(filename: string): string | undefined {
+  return filename === ':memory:' || filename === '' ? undefined : resolve(filename);
+}
+
+function secondFile(path: string, ownPath: string): QuorateError {
+  return new QuorateError(
+    'SQLITE_CANTOPEN',
+    `${path} would be the same Quorate database as ${ownPath}: call sqlite3({ database }) once for each file, or open a local file with the package sqlite3`,
+  );
+}
+
 /** Sequelize opens `:memory:` unless it is told otherwise. Unlike a program that wants a scratch database, it passes a mode. */
-function defaultStorage(): QuorateError {
+function defaultStorage(filename: string): QuorateError {
   return new QuorateError(
     'OPTIONS',
-    "quorate/sqlite3 has a database, but was asked for ':memory:', whose data would be lost. In Sequelize, set storage: 'quorate'. For a private database, call new Database(':memory:') without a mode",
+    `quorate/sqlite3 has a database, but was asked for '${filename}', whose data would be lost. In Sequelize, set storage: 'quorate'. For a private database, call new Database(':memory:') without a mode`,
   );
 }

@@ -281,13 +281,33 @@ test('a statement emits the error of a call without a callback', async () => {
   expect(error).toMatchObject({ errno: sqlite3({ database }).CONSTRAINT });
 });
 
-test('cached returns one connection for each file name', async () => {
+test('cached returns one connection for a file, and a new one for each private database', async () => {
   await open();
   const { cached } = sqlite3({ database });
   const first = new cached.Database('one.db');
   expect(await new Promise((resolve) => cached.Database('one.db', resolve))).toBe(null);
-  expect(cached.Database('one.db')).toBe(first);
-  expect(cached.Database('two.db')).not.toBe(first);
+  expect(cached.Database('./one.db')).toBe(first);
+  const both = [cached.Database(''), cached.Database('')];
+  expect(both[0]).not.toBe(both[1]);
+  for (const db of both) await new Promise((resolve) => db.close(resolve));
+});
+
+test('a second file is refused, until it has a database of its own', async () => {
+  await open();
+  const { Database } = sqlite3({ database });
+  const opening = (Class: typeof Database, file: string) =>
+    new Promise((resolve) => new Class(file, resolve));
+  for (const file of ['app.db', './app.db', join(process.cwd(), 'app.db')])
+    expect(await opening(Database, file)).toBe(null);
+  expect(await opening(Database, 'export.db')).toMatchObject({
+    code: 'SQLITE_CANTOPEN',
+    message: expect.stringContaining('once for each file'),
+  });
+  const unchecked = new Database('export.db', () => undefined);
+  expect(await answerOf(unchecked, 'drop table item')).toBe('SQLITE_MISUSE');
+  expect(await database.query('select * from item')).toEqual([]);
+  const other = sqlite3({ database: node.database('export') });
+  expect(await opening(other.Database, 'export.db')).toBe(null);
 });
 
 test('pragmas about files are accepted, and report what is in force', async () => {
@@ -314,10 +334,10 @@ test('OPEN_READONLY refuses what would change the database', async () => {
   expect(await answerOf(db, 'select name from shop')).toEqual({ name: 'a' });
 });
 
-test(':memory: is a database of its own for each connection', async () => {
+test.each([':memory:', ''])('%j is a database of its own for each connection', async (name) => {
   await open();
   const { Database } = sqlite3({ database });
-  const both = [new Database(':memory:'), new Database(':memory:')];
+  const both = [new Database(name), new Database(name)];
   for (const db of both) expect(await answerOf(db, 'create table shop (own)')).toBe(undefined);
   await call(both[0], 'run', 'insert into shop values (1)');
   expect(await answerOf(both[0], 'select * from shop')).toEqual({ own: 1 });
@@ -326,13 +346,11 @@ test(':memory: is a database of its own for each connection', async () => {
   for (const db of both) await new Promise((resolve) => db.close(resolve));
 });
 
-test("Sequelize's default storage is refused", () => {
+test.each([':memory:', ''])("Sequelize's storage %j is refused", (name) => {
   const { Database, OPEN_READWRITE, OPEN_CREATE } = sqlite3({
     database: node.database('unwritten'),
   });
-  expect(() => new Database(':memory:', OPEN_READWRITE | OPEN_CREATE)).toThrow(
-    "storage: 'quorate'",
-  );
+  expect(() => new Database(name, OPEN_READWRITE | OPEN_CREATE)).toThrow("storage: 'quorate'");
 });
 
 test('a backup needs a file but no table, and makes no step after finish', async () => {
