@@ -1,3 +1,4 @@
+export { afterExit } from './after-exit.ts';
 export { directoryId } from './directory-lock/directory-id.ts';
 export { LOCK_NAME, lockDirectory } from './directory-lock/directory-lock.ts';
 export * from './directory-lock/directory-user.ts';

@@ -7,7 +7,7 @@ import {
 import { LeasedReader } from '../../app/index.ts';
 import { PartialScriptError } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { threadOptions } from '../../common/platform/index.ts';
+import { afterExit, threadOptions } from '../../common/platform/index.ts';
 import { requireInstalled } from '../../host/index.ts';
 import {
   type Answer,
@@ -17,7 +17,6 @@ import {
   type Request,
   type ThreadData,
 } from '../protocol.ts';
-import { afterExit } from './after-exit.ts';
 
 /**
  * A blocked thread gets no 'exit' event, and a thread that runs out of memory runs no handler of its own. So a third

@@ -32,6 +32,20 @@ test('a node that stops by itself ends the process with code 1', () => {
   expect(run('stopped()')).toEqual({ status: 1, calls: ['server', 'node false'] });
 });
 
+test('a hook that runs after the event exit, as those of signal-exit do, also runs during a lookup', () => {
+  const hooked = `
+    const { lookup } = await import('node:dns');
+    const { emit } = process;
+    process.emit = (event, ...rest) => {
+      const result = emit.call(process, event, ...rest);
+      if (event === 'exit') console.log('hook');
+      return result;
+    };
+    closing = () => void lookup('localhost', () => undefined);
+    process.emit('SIGTERM')`;
+  expect(run(hooked)).toEqual({ status: 0, calls: ['server', 'node true', 'hook'] });
+});
+
 test('the copy of a signal that npm passes on is ignored, and a later signal ends the process', () => {
   const signal = "process.kill(process.pid, 'SIGTERM')";
   const pause = 'new Promise((resolve) => setTimeout(resolve, 50))';

@@ -5,6 +5,7 @@
 import { existsSync } from 'node:fs';
 import process from 'node:process';
 import type { Worker } from 'node:worker_threads';
+import { afterExit } from '../after-exit.ts';
 
 const SHELL = '/bin/sh';
 
@@ -25,11 +26,11 @@ export function abandonThread(worker: Worker): void {
 
 /**
  * Like `process.exit`. If a lookup would delay that, the process is replaced by a shell that exits with the code, once
- * the listeners of 'exit' have run. That needs Node 22.15; earlier versions wait for the lookup.
+ * the program's exit hooks have run. That needs Node 22.15; earlier versions wait for the lookup.
  */
 export function exitDespiteLookups(code: number): never {
   const { execve } = process as { execve?: (file: string, args: readonly string[]) => never };
   if (execve !== undefined && isLookupRunning() && existsSync(SHELL))
-    process.once('exit', () => execve(SHELL, [SHELL, '-c', `exit ${process.exitCode ?? code}`]));
+    afterExit(() => execve(SHELL, [SHELL, '-c', `exit ${process.exitCode ?? code}`]));
   process.exit(code);
 }
