@@ -117,6 +117,28 @@ test('a listener is told why no more changes follow', async () => {
   expect((await heard.next()).done).toBe(true);
 });
 
+test('a listener that returns during its first scan is told to start afresh', async () => {
+  await port.run(
+    'create table stock (id integer primary key)',
+    'insert into stock values (1), (2)',
+  );
+  const query = '/quorate/changes?rows=stock&after=0';
+  const heard = events(query);
+  // Without an id, a client that has no rows yet simply begins again.
+  expect((await heard.next()).value).toEqual({ '': '' });
+  const { id } = (await heard.next()).value ?? {};
+  const { id: afterScan } = (await heard.next()).value ?? {};
+  await heard.return(undefined);
+  await port.run('delete from stock where id = 1');
+
+  const { event, data } = (await events(query, { 'last-event-id': id }).next()).value ?? {};
+  expect([event, JSON.parse(data).code]).toEqual(['failure', 'CHANGES_LOST']);
+  const resumed = events(query, { 'last-event-id': afterScan });
+  await resumed.next();
+  expect(JSON.parse((await resumed.next()).value?.data).old).toEqual({ id: 1 });
+  await resumed.return(undefined);
+});
+
 test('asking for the rows of a missing table is an error of the client', async () => {
   const response = await fetch(`${port.url}/quorate/changes?rows=nowhere`);
   expect([response.status, await response.json()]).toMatchObject([400, { code: 'NO_SUCH_TABLE' }]);

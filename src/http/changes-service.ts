@@ -95,11 +95,17 @@ async function streamChanges(
   const rows = searchParams.getAll('rows');
   if (rows.length > 0) requireRight(exchange.rights, 'row-changes', database.name, ROWS_WRITE);
   // After a reconnection, `Last-Event-ID` takes precedence over `after` in the original URL.
-  const given = exchange.request.headers['last-event-id'] ?? searchParams.get('after');
+  const lastId = exchange.request.headers['last-event-id'];
+  const given = lastId ?? searchParams.get('after');
   try {
     const newest = async () =>
       rows.length > 0 ? logRows(database, rows) : (await database.execute('select 1')).index;
     const after = given ? indexOf(String(given)) : await newest();
+    const isScan = rows.length > 0 && after === 0;
+    if (isScan && lastId !== undefined) {
+      exchange.send(200, { 'content-type': EVENT_STREAM }, failureEvent(scanInterrupted()));
+      return;
+    }
     const changes: AsyncIterator<Change | RowChange> =
       rows.length > 0
         ? database.changes({ rows, after, signal })
@@ -107,7 +113,8 @@ async function streamChanges(
     exchange.begin(EVENT_STREAM, UNBUFFERED);
     exchange.lastPart = failureEvent;
     // Send an event id at once, so that a client that reconnects before the first change resumes from this position.
-    await exchange.write(`id: ${after}\n\n`);
+    // A scan has no position yet, and a client that has none of its rows may begin it again.
+    await exchange.write(isScan ? ':\n\n' : `id: ${after}\n\n`);
     for (;;) {
       const next = await withKeepAlive(exchange, context, changes.next());
       if (next.done === true) break;
@@ -121,6 +128,14 @@ async function streamChanges(
     await exchange.write(isTemporary(error) ? retryLines(error) : failureEvent(error));
     exchange.end();
   }
+}
+
+/** A second scan would not report the deletion of a row that the client has from the first one. */
+function scanInterrupted(): QuorateError {
+  return new QuorateError(
+    'CHANGES_LOST',
+    'the connection broke during the first scan, which cannot be resumed: clear the rows that you have received, and open a new stream with after=0',
+  );
 }
 
 /** A lasting error is sent as an event. A stream that just ends looks like a broken connection, and clients retry. */
