@@ -35,6 +35,8 @@ export const RELEASE_0_5 = '82eb4eff';
 export const RELEASE_0_6 = '3b6085a2';
 /** Version 0.7.0, whose client repeats a write with an idempotency key after any error. */
 export const RELEASE_0_7 = '287a2d50';
+/** Version 0.8.0. */
+export const RELEASE_0_8 = '5717f95a';
 
 export interface Release {
   readonly commit: string;
@@ -58,6 +60,7 @@ export const RELEASES: readonly Release[] = [
   { commit: RELEASE_0_5, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
   { commit: RELEASE_0_6, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
   { commit: RELEASE_0_7, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
+  { commit: RELEASE_0_8, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
 ];
 
 /** The commit of the newest release. */
