@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, assert, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TestPort, TestSocket } from '../../test/support/http/port.ts';
 
 let port: TestPort;
@@ -418,8 +418,80 @@ describe('a cursor', () => {
       '{"type":"step_begin","step":0,"cols":[{"name":"x","decltype":null}]}',
     );
     await reader?.cancel();
-    // Only so many streams may be open: all of them are free again.
-    for (let i = 0; i < 10; i++) expect((await port.run('select 1'))[0].rows).toHaveLength(1);
+    // The stream's next request waits for the statement's end.
+    await finish(port, JSON.parse(seen.split('\n')[0]).baton, 'select 1');
+  });
+
+  /** Starts a cursor, and reads no more than its first row. */
+  async function begun(on: TestPort, baton: string | null, ...statements: string[]) {
+    const batch = { steps: statements.map((sql) => ({ stmt: { sql } })) };
+    const body = JSON.stringify({ baton, batch });
+    const response = await fetch(`${on.url}/v3/cursor`, { method: 'POST', body });
+    assert(response.body !== null);
+    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+    let seen = '';
+    const readMore = async (): Promise<boolean> => {
+      const { value = '', done } = await reader.read();
+      seen += value;
+      return !done;
+    };
+    while (!seen.includes('"row"') && (await readMore()));
+    return {
+      baton: JSON.parse(seen.split('\n', 1)[0]).baton,
+      disconnect: () => reader.cancel(),
+      async entries() {
+        while (await readMore());
+        return seen
+          .trimEnd()
+          .split('\n')
+          .slice(1)
+          .map((line) => JSON.parse(line));
+      },
+    };
+  }
+
+  async function finish(on: TestPort, baton: string, ...statements: string[]) {
+    const requests = statements.map((sql) => ({ type: 'execute', stmt: { sql } }));
+    const body = { baton, requests: [...requests, { type: 'close' }] };
+    const { json } = await on.post('/v3/pipeline', body);
+    expect(json.results.filter(({ type }: { type: string }) => type !== 'ok')).toEqual([]);
+  }
+
+  /** More than the sockets on its way can hold. */
+  const large = `select x, zeroblob(20000) from (${endless} limit 700)`;
+
+  test('keeps its transaction if the client takes one row and disconnects', async () => {
+    await port.run('create table taken (x)');
+    const cursor = await begun(port, null, 'begin', 'insert into taken values (1)', large);
+    await cursor.disconnect();
+    await finish(port, cursor.baton, 'insert into taken values (2)', 'commit');
+    expect((await port.run('select sum(x) from taken'))[0].rows).toEqual([[integer(3)]]);
+  });
+
+  test('finishes its writes if the client takes one row and disconnects', async () => {
+    await port.run('create table returned (x, filler)');
+    const insert = `insert into returned ${large} returning *`;
+    const cursor = await begun(port, null, insert, 'delete from returned where x > 600');
+    await cursor.disconnect();
+    await finish(port, cursor.baton);
+    expect((await port.run('select count(*) from returned'))[0].rows).toEqual([[integer(600)]]);
+  });
+
+  test('still sends all rows if the client writes before it has read them', async () => {
+    const cursor = await begun(port, null, large);
+    await finish(port, cursor.baton, 'create table between_rows (x)');
+    const entries = await cursor.entries();
+    const numbers = entries.filter(({ type }) => type === 'row').map(({ row }) => row[0]);
+    expect(numbers).toEqual(Array.from({ length: 700 }, (_, i) => integer(i + 1)));
+    expect(entries.at(-1).type).toBe('step_end');
+  });
+
+  test('ends with an error if its unread rows do not fit into memory, and its stream goes on', async () => {
+    const small = await TestPort.open('127.0.0.1:0', {}, { clientMessageBytes: 1_000_000 });
+    onTestFinished(() => small.close());
+    const cursor = await begun(small, null, 'begin', `select zeroblob(20000) from (${endless})`);
+    await finish(small, cursor.baton, 'commit');
+    expect((await cursor.entries()).at(-1).error.code).toBe('RESULT_TOO_LARGE');
   });
 
   test('over a WebSocket returns as many entries as requested, and frees its stream', async () => {

@@ -1,13 +1,19 @@
 import { type Database, RowBuffer } from '../../client/index.ts';
+import { onAbort } from '../../common/base/index.ts';
+import { classify } from '../../common/sql/index.ts';
 import { failureOf } from './hrana-failure.ts';
 import { bound, holds, type Statement, type Step, type StepEnd } from './hrana-request.ts';
 import { columnsJson, countersJson, rowJson } from './result-text.ts';
 import type { SqlStream } from './stream.ts';
 
-/** Runs a batch lazily, yielding each row and each statement's start and end as JSON. `return()` cancels it. */
+/**
+ * Runs a batch lazily, yielding each row and each statement's start and end as JSON. `return()` cancels it. `unwanted`
+ * says that nobody will read further rows. It cancels only a query at the end of the batch, on which nothing depends.
+ */
 export async function* cursorEntries(
   stream: SqlStream,
   steps: readonly Step[],
+  unwanted?: AbortSignal,
 ): AsyncGenerator<string, undefined, undefined> {
   const ends: StepEnd[] = [];
   for (const [number, { condition, statement }] of steps.entries()) {
@@ -15,8 +21,9 @@ export async function* cursorEntries(
       ends.push(undefined);
       continue;
     }
+    const isFinalQuery = number === steps.length - 1 && classify(statement.sql).isRead;
     try {
-      yield* stepEntries(stream, number, statement);
+      yield* stepEntries(stream, number, statement, isFinalQuery ? unwanted : undefined);
       ends.push('ok');
     } catch (error) {
       ends.push('error');
@@ -29,9 +36,12 @@ async function* stepEntries(
   stream: SqlStream,
   step: number,
   statement: Statement,
+  signal: AbortSignal | undefined,
 ): AsyncGenerator<string, undefined, undefined> {
+  if (signal?.aborted) return;
   const arrivals = new RowBuffer();
   const abort = new AbortController();
+  const unlisten = onAbort(signal, () => abort.abort());
   const statements = [bound(statement)];
   // Column types come only with a statement's final result. Rows that arrive earlier get theirs from `typesOf`.
   let types: readonly string[] | undefined;
@@ -61,6 +71,7 @@ async function* stepEntries(
     if (!begun) yield begin(result.columns, result.columnTypes);
     yield `{"type":"step_end",${countersJson(result)}}`;
   } finally {
+    unlisten();
     // Cancels the statement if it is still running.
     abort.abort();
     arrivals.abandon();

@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
-import { setNewest } from '../../common/base/index.ts';
+import { setNewest, type Timer } from '../../common/base/index.ts';
 import type { Exchange } from '../exchange.ts';
 import type { HttpContext } from '../http-context.ts';
 import { HttpError } from '../http-error.ts';
 import { type Fields, textOf } from './fields.ts';
+import type { HttpCursor } from './http-cursor.ts';
 import { StoredSql } from './stored-sql.ts';
 import { SqlStream } from './stream.ts';
 
@@ -31,6 +32,8 @@ export interface HttpStream {
   readonly database: string;
   readonly texts: StoredSql;
   readonly sql: SqlStream;
+  /** The cursor of its latest request, which may still be running. */
+  cursor?: HttpCursor | undefined;
 }
 
 interface ParkedStream {
@@ -70,6 +73,8 @@ export class HttpStreams {
     const stopWatching = exchange.whenAborted(() => stream.sql.close());
     let next: string | null = null;
     try {
+      if (stream.cursor !== undefined) await stream.cursor.hurry();
+      stream.cursor = undefined;
       next = await work(stream);
     } finally {
       stopWatching();
@@ -115,7 +120,7 @@ export class HttpStreams {
   #park(stream: HttpStream, baton: string, token: string | undefined): void {
     const unpark = (): void => {
       this.#parked.delete(baton);
-      timer.cancel();
+      timer?.cancel();
       stopWatching();
     };
     const expire = (): void => {
@@ -124,9 +129,14 @@ export class HttpStreams {
       setNewest(this.#expired, baton, database, ENDED_MAX);
       stream.sql.close();
     };
-    const timer = this.context.clock.after(IDLE_MS, expire);
+    let timer: Timer | undefined;
+    const startTimer = (): void => {
+      if (this.#parked.has(baton)) timer = this.context.clock.after(IDLE_MS, expire);
+    };
     const stopWatching = this.context.whenRevoked(token, expire);
     this.#parked.set(baton, { stream, unpark });
+    if (stream.cursor === undefined) startTimer();
+    else stream.cursor.whenLeft(startTimer);
   }
 
   closeAll(): void {
@@ -137,6 +147,6 @@ export class HttpStreams {
   }
 }
 
-function isReplaceable({ sql, texts }: HttpStream): boolean {
-  return sql.isReplaceable && texts.isEmpty;
+function isReplaceable({ sql, texts, cursor }: HttpStream): boolean {
+  return sql.isReplaceable && texts.isEmpty && cursor?.isRunning !== true;
 }

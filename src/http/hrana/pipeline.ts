@@ -1,9 +1,9 @@
 import type { Exchange } from '../exchange.ts';
 import type { HttpContext } from '../http-context.ts';
-import { cursorEntries } from './cursor.ts';
 import { type Fields, listOf, ProtocolError, recordOf } from './fields.ts';
 import { failureOf } from './hrana-failure.ts';
 import { decodeBatch, decodeRequest } from './hrana-request.ts';
+import { HttpCursor } from './http-cursor.ts';
 import { type HranaHandler, newBaton } from './http-streams.ts';
 
 /** `POST v2/pipeline` and `v3/pipeline`: several requests on one stream, answered together. */
@@ -44,16 +44,17 @@ export const answerPipeline: HranaHandler = async (exchange, body, streams) => {
 
 /** `POST v3/cursor`: a batch whose rows are sent while they are read. */
 export const answerCursor: HranaHandler = async (exchange, body, streams) => {
-  await streams.use(exchange, body, async ({ sql, texts }) => {
+  let cursor: HttpCursor | undefined;
+  await streams.use(exchange, body, async (stream) => {
     const baton = newBaton();
-    const steps = decodeBatch(body.batch, texts);
-    exchange.begin('text/plain');
-    await exchange.write(`${headJson(baton, streams.context, exchange)}\n`);
-    for await (const entry of cursorEntries(sql, steps)) await exchange.write(`${entry}\n`);
+    const steps = decodeBatch(body.batch, stream.texts);
+    const head = headJson(baton, streams.context, exchange);
+    const keptMax = streams.context.limits.clientMessageBytes;
+    cursor = new HttpCursor(exchange, head, stream.sql, steps, keptMax);
+    stream.cursor = cursor;
     return baton;
   });
-  // End the response only after the stream is stored under its new baton, because the client may use that at once.
-  exchange.end();
+  await cursor?.sent;
 };
 
 /** Request types that run no SQL, and so may follow a stream's last statement, as they do with the Rust client. */
