@@ -23,7 +23,7 @@ export async function run(workspace) {
     ['WebSocket', 'ws:'],
   ]) {
     const { urls, stop } = await workspace.cluster();
-    const env = { URL: urls[1].replace('http:', protocol), SERVER: 'sqld' };
+    const env = { URL: `${urls[1].replace('http:', protocol)}/app/`, SERVER: 'sqld' };
     // One test leaves its WebSocket open, and jest would wait for its end.
     const jest = ['jest', 'client.test.ts', '--forceExit'];
     results.push(await workspace.jest(name, jest, { cwd, env }));

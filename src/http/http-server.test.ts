@@ -189,3 +189,17 @@ describe('bad input', () => {
     expect(open.logged).toEqual([]);
   });
 });
+
+test('a client that may have dropped the name from its URL does not get the default database', async () => {
+  const port = await TestPort.open('127.0.0.1:0', { database: undefined });
+  onTestFinished(() => port.close());
+  for (const path of ['/v1/execute', '/v1/batch', '/v2/pipeline']) {
+    expect(await port.post(path, SELECT)).toMatchObject({
+      status: 400,
+      json: { code: 'DATABASE_NAME', message: expect.stringContaining('http://HOST:PORT/app/') },
+    });
+  }
+  expect((await port.post('/app/v2/pipeline', SELECT)).status).toBe(200);
+  expect((await port.post('/v3/pipeline', SELECT)).status).toBe(200);
+  expect((await port.post('/', { statements: ['select 1'] })).status).toBe(200);
+});

@@ -129,7 +129,7 @@ export class HttpServer {
       nodeStateService(options),
       changesService(this.#context),
       locksService(this.#context),
-      hranaService(this.#streams),
+      hranaService(this.#streams, options.database !== undefined),
     ];
     if (options.dashboard !== 'off') {
       this.#services.push(

@@ -14,7 +14,10 @@ export interface HttpOptions {
   readonly dashboard?: 'read' | 'write' | 'off' | undefined;
   /** Consistency of all reads on this port, whose clients cannot choose it. See `Consistency`. Default 'linearizable'. */
   readonly consistency?: 'linearizable' | 'lease' | undefined;
-  /** Database for URLs without a path. Default 'app'. */
+  /**
+   * Database for URLs without a path. Without this option, `@libsql/client` must name a database in an HTTP URL,
+   * and other requests use 'app'.
+   */
   readonly database?: string | undefined;
   /**
    * URL under which clients reach this node directly. A libSQL client that begins a transaction through a load

@@ -77,7 +77,7 @@ test.each([
     await guest.run(`docker rm --force $(docker ps --quiet --all) >/dev/null 2>&1 || true
     ${start(n, limitMib)}
     ${shell(n)} 'CREATE TABLE item (body)' >/dev/null
-    for i in 1 2 3 4; do curl -s --max-time 25 127.0.0.1:808${n}/v2/pipeline -d '${body}' >/dev/null & sleep 5; done
+    for i in 1 2 3 4; do curl -s --max-time 25 127.0.0.1:808${n}/app/v2/pipeline -d '${body}' >/dev/null & sleep 5; done
     wait
     ps -L -o ni= -p $(docker inspect --format '{{.State.Pid}}' n${n}) | awk '$1 > 0' | wc -l`);
   expect(Number(threads)).toBe(readers);

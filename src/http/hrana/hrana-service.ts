@@ -1,3 +1,4 @@
+import { HttpError } from '../http-error.ts';
 import type { Endpoint, Service } from '../service.ts';
 import { parseRecord } from './fields.ts';
 import type { HranaHandler, HttpStreams } from './http-streams.ts';
@@ -16,14 +17,27 @@ const CALLS: Readonly<Record<string, HranaHandler>> = {
 const PATH = /^(?:\/([^/]+))??\/(v[123](?:\/[a-z]+)?|)\/?$/;
 const VERSION = /^v\d$/;
 
-/** Hrana over HTTP, versions 1 to 3, and libSQL's earlier protocol. */
-export function hranaService(streams: HttpStreams): Service {
+/**
+ * The calls of `@libsql/client` and Python's `libsql-client`. Given `http://HOST:PORT/shop`, these leave `shop` out of
+ * their requests, so all tenants would share the default database. The clients of version 3 keep the whole URL.
+ */
+const MAY_DROP_NAME = /^v[12]\//;
+const NO_DATABASE =
+  "the request names no database. End the client's URL with the database's name and a slash, as in http://HOST:PORT/app/, because @libsql/client drops whatever follows the last slash. If all clients use one database, you can start the node with --http-database app (QUORATE_HTTP_DATABASE) instead";
+
+/**
+ * Hrana over HTTP, versions 1 to 3, and libSQL's earlier protocol. `hasChosenDefault` says whether the operator has named
+ * the database for URLs without one.
+ */
+export function hranaService(streams: HttpStreams, hasChosenDefault: boolean): Service {
   return (method, path) => {
     const [, database = '', call] = PATH.exec(path) ?? [];
     if (call === undefined) return undefined;
     if (method === 'GET' && VERSION.test(call)) return isServed;
     const answer = CALLS[call];
     if (method !== 'POST' || answer === undefined) return undefined;
+    if (database === '' && !hasChosenDefault && MAY_DROP_NAME.test(call))
+      throw new HttpError(400, 'DATABASE_NAME', NO_DATABASE);
     return {
       type: 'sql',
       database,

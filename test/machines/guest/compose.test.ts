@@ -20,7 +20,7 @@ const inExample = (script: string) => guest.run(`cd examples/compose\n${script}`
 async function sql(port: number, statement: string): Promise<string | undefined> {
   const body = JSON.stringify({ requests: [{ type: 'execute', stmt: { sql: statement } }] });
   const { results } = JSON.parse(
-    await guest.run(`curl -s 127.0.0.1:${port}/v2/pipeline -d '${body}'`),
+    await guest.run(`curl -s 127.0.0.1:${port}/app/v2/pipeline -d '${body}'`),
   );
   expect(results).toMatchObject([{ type: 'ok' }]);
   return results[0].response.result.rows[0]?.[0].value;

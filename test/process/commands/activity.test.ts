@@ -231,7 +231,7 @@ test('a tenant learns nothing of the holder, and can neither list nor cancel', a
     const forgotten = await db.transaction('write', PATIENT);
     await forgotten.execute('INSERT INTO culprit VALUES (1)');
     const requests = [{ type: 'execute', stmt: { sql: 'CREATE TABLE t (x)' } }, { type: 'close' }];
-    const answer = await (await post('v2/pipeline', { requests })).text();
+    const answer = await (await post('app/v2/pipeline', { requests })).text();
     expect(answer).toContain('holds the write lock');
     expect(answer).not.toMatch(/culprit|process|quorate cancel/);
     const [{ id }] = (await node.cluster.activity()).entries;
@@ -284,7 +284,7 @@ test('acts over HTTP are logged with the name of their token', async () => {
   try {
     await node.ready();
     const sql = 'CREATE TABLE t (x); BEGIN IMMEDIATE; PRAGMA delete_database; COMMIT';
-    await postAs('ann', 'v2/pipeline', { requests: [{ type: 'sequence', sql }] });
+    await postAs('ann', 'app/v2/pipeline', { requests: [{ type: 'sequence', sql }] });
     await postAs('bob', 'dashboard/api/sql', { database: 'other', sql, mayWrite: true });
     await postAs('eve', 'dashboard/api/cancel', { id: 'a-1' });
     await expect

@@ -254,7 +254,7 @@ function pipeline(
     headers: { authorization: `Bearer ${token.trim()}` },
   };
   return new Promise((resolve, reject) => {
-    request(`https://${address}/v2/pipeline`, options, (response) =>
+    request(`https://${address}/app/v2/pipeline`, options, (response) =>
       resolve(json(response) as Promise<Record<string, unknown>>),
     )
       .on('error', reject)

@@ -101,6 +101,7 @@ export class TestPort {
     const server = await HttpServer.start({
       address: '127.0.0.1:0',
       secure: undefined,
+      database: 'app',
       limits: { ...LIMITS, ...limits },
       clock: {
         ...systemClock,
