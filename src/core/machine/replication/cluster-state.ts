@@ -102,6 +102,7 @@ export class ClusterState {
       return;
     }
     database.inFlight.shift();
+    database.publishedAt = state.clock.now();
     this.#changed.push(name);
     if (state.unfinished === database) state.unfinished = undefined;
     if (live.seal === undefined) this.#deleted(database);

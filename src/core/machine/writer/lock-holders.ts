@@ -72,14 +72,17 @@ export class LockHolders {
   }
 
   #holderOf(database: string): LockHolder | undefined {
-    const { databases, guard, sessions, jobs } = this.#state;
+    const { clock, databases, guard, sessions, jobs } = this.#state;
     const heldMs = this.#grantedMs(database);
-    const owner = databases.get(database)?.owner;
-    if (owner !== undefined && sessions.get(owner.id)?.lent?.store.writeLock.isIdle !== true) {
+    const { owner, isReplicating, publishedAt = 0 } = databases.get(database) ?? {};
+    const isInUse = owner && sessions.get(owner.id)?.lent?.store.writeLock.isIdle !== true;
+    // The time for which a transaction waits for earlier writes, such as a large commit, is not its fault.
+    if (isInUse && !isReplicating) {
       // A script can open a transaction without a session.
       const job =
         owner.id === 0 ? jobs.values().find(({ session }) => session === owner) : undefined;
-      return { database, session: owner.id, request: job?.submit.request ?? 0, heldMs };
+      const ownMs = Math.min(heldMs, clock.now() - publishedAt);
+      return { database, session: owner.id, request: job?.submit.request ?? 0, heldMs: ownMs };
     }
     const active = guard.findActive(({ submit }) => submit.database === database);
     return (

@@ -58,6 +58,8 @@ export class MachineDatabase {
   owner: SqlSession | undefined;
   /** When the write lock was last granted, to a transaction or a single statement. */
   grantedAt = Number.NEGATIVE_INFINITY;
+  /** When Raft last committed changes that this leader had made. */
+  publishedAt = Number.NEGATIVE_INFINITY;
   /** Sequence number of the last set of page changes made for the log. Restarts at 0 when leadership ends. */
   sequence = 0;
   readonly inFlight: SealInFlight[] = [];
@@ -91,6 +93,14 @@ export class MachineDatabase {
     this.name = name;
     this.store = store;
     this.createdAt = host.applied;
+  }
+
+  /**
+   * Whether earlier writes are not committed yet. The owner of the write lock has seen them, so its answers are held back
+   * (M5): it is waiting like the writers behind it.
+   */
+  get isReplicating(): boolean {
+    return this.store.unsealedPages > 0 || this.inFlight.length > 0;
   }
 
   /** Returns the connection for a session's autocommit writes. Sessions share it, so its page cache stays valid. */
