@@ -13,6 +13,8 @@ export interface FileQuery {
   readonly args: readonly Value[];
   /** 'auto' = a number where that is exact. */
   readonly integers: 'auto' | 'bigint';
+  /** Returns each value as an SQL expression, which also keeps the bytes of a string that is not UTF-8. */
+  readonly asLiterals?: boolean | undefined;
 }
 
 /** Each request gets one answer. A query ends the one before it, if that has rows left. */

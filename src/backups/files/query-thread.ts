@@ -11,7 +11,7 @@ import {
   type RequestFailure,
   type Value,
 } from '../../common/base/index.ts';
-import { answerPragma } from '../../common/sql/index.ts';
+import { answerPragma, sqlValue, storedTextValue } from '../../common/sql/index.ts';
 import { type Connection, Engine, type Statement } from '../../core/engine/index.ts';
 import { filePages } from '../../core/pages/index.ts';
 import { engineOptions, sqliteSettings } from '../../host/index.ts';
@@ -74,11 +74,16 @@ function nextRows(): Rows {
     query.integers === 'bigint' && statement.type(column) === COLUMN_TYPE.integer
       ? statement.bigint(column)
       : statement.value(column);
+  const literalAt = (column: number): string =>
+    statement.type(column) === COLUMN_TYPE.text
+      ? storedTextValue(statement.textBytes(column))
+      : sqlValue(valueAt(column));
+  const read = query.asLiterals === true ? literalAt : valueAt;
   const rows: Value[][] = [];
   let bytes = 0;
   while (bytes < BATCH_BYTES && statement.step()) {
     const { columnCount, rowBytes } = statement;
-    rows.push(Array.from({ length: columnCount }, (_, column) => valueAt(column)));
+    rows.push(Array.from({ length: columnCount }, (_, column) => read(column)));
     bytes += rowBytes + columnCount * VALUE_BYTES;
   }
   const batch = { columns: statement.columns.names, rows, hasMore: bytes >= BATCH_BYTES };

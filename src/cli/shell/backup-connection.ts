@@ -28,7 +28,7 @@ export class BackupConnection implements RowReader {
   async *parts(
     sql: string,
     args: readonly Value[] = [],
-    { integers, signal }: ReadOptions = {},
+    { integers, signal, asLiterals }: ReadOptions & { readonly asLiterals?: boolean } = {},
   ): AsyncGenerator<Rows> {
     const stop = new AbortController();
     const interrupt = (): void => stop.abort(new QuorateError('INTERRUPTED', 'stopped by Ctrl-C'));
@@ -38,7 +38,7 @@ export class BackupConnection implements RowReader {
     if (signal?.aborted) interrupt();
     signal?.addEventListener('abort', interrupt);
     try {
-      const query = { sql, args, integers: integers ?? 'auto' } as const;
+      const query = { sql, args, integers: integers ?? 'auto', asLiterals } as const;
       for await (const { columns, rows } of this.#reader.batches(query, stop.signal))
         yield { columns, rows: rows.map(rowFactory(columns, 'indexed')) };
     } finally {

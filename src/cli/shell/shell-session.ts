@@ -87,9 +87,12 @@ export class ShellSession {
 
   async run(sql: string): Promise<void> {
     const begun = performance.now();
-    if (this.source instanceof BackupConnection)
-      await this.output.showParts(this.source.parts(sql, [], this.#options));
-    else this.output.show(await this.execute(sql));
+    const { source, output } = this;
+    if (source instanceof BackupConnection)
+      await output.showParts((asLiterals) =>
+        source.parts(sql, [], { ...this.#options, asLiterals }),
+      );
+    else output.show(await this.execute(sql));
     if (this.isTimed) {
       this.output.line(`Run Time: real ${((performance.now() - begun) / 1000).toFixed(3)}`);
     }

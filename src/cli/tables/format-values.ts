@@ -52,8 +52,9 @@ export function formatSeparated(table: Table): string {
     const isQuoted = needsQuotes(safe) || (hasRisk && CELL_BREAK.test(safe));
     return isQuoted ? `"${safe.replaceAll('"', '""')}"` : safe;
   };
-  return [...(headers ? [table.columns] : []), ...table.rows]
-    .map((row) => row.map(field).join(separator))
+  const rows = table.hasLiterals ? table.rows : table.rows.map((row) => row.map(field));
+  return [...(headers ? [table.columns.map(field)] : []), ...rows]
+    .map((row) => row.join(separator))
     .join(rowSeparator);
 }
 
@@ -63,11 +64,11 @@ export function formatInserts({
   rows,
   headers = false,
   table = '"table"',
+  hasLiterals = false,
 }: Table): string {
   const names = headers ? `(${columns.map(plainIdentifier).join(',')})` : '';
-  return rows
-    .map((row) => `INSERT INTO ${table}${names} VALUES(${row.map(sqlValue).join(',')});`)
-    .join('\n');
+  const literals = hasLiterals ? rows : rows.map((row) => row.map(sqlValue));
+  return literals.map((row) => `INSERT INTO ${table}${names} VALUES(${row.join(',')});`).join('\n');
 }
 
 export function formatJson({ columns, rows }: Table): string {

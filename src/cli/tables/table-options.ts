@@ -28,6 +28,8 @@ export interface TableOptions {
   readonly rowSeparator?: string | undefined;
   /** Name of the table in 'insert', as SQL. Default: "table". */
   readonly table?: string | undefined;
+  /** In 'insert' and 'quote': the values are strings with SQL literals already. */
+  readonly hasLiterals?: boolean | undefined;
   /** In 'csv': puts an apostrophe wherever a spreadsheet could begin to read a formula. */
   readonly isForSpreadsheet?: boolean | undefined;
 }

@@ -1,4 +1,4 @@
-import { hexadecimal, QuorateError, utf8, type Value } from '../base/index.ts';
+import { fromUtf8, hexadecimal, QuorateError, utf8, type Value } from '../base/index.ts';
 import { RESERVED_WORDS } from './canonical-schema.ts';
 import { foldCase } from './names.ts';
 
@@ -18,8 +18,12 @@ export function plainIdentifier(name: string): string {
 
 /** Returns an SQL expression with exactly this text as its value, even with NUL inside. */
 export function quoteText(text: string): string {
-  if (text.includes('\0')) return `CAST(${formatBlob(utf8(text))} AS TEXT)`;
+  if (text.includes('\0')) return castToText(utf8(text));
   return `'${text.replaceAll("'", "''")}'`;
+}
+
+function castToText(bytes: Uint8Array): string {
+  return `CAST(${formatBlob(bytes)} AS TEXT)`;
 }
 
 /** Returns a blob as SQL literal: x'0aff'. */
@@ -57,6 +61,13 @@ export function sqlValue(value: Value): string {
   if (typeof value === 'number' && Number.isFinite(value)) return realText(value);
   const text = formatLiteral(value);
   return typeof value === 'string' ? withoutBreaks(text) : text;
+}
+
+/** Like `sqlValue`, for a string as SQLite stores it. That may be any bytes, and old files often contain Latin-1. */
+export function storedTextValue(bytes: Uint8Array): string {
+  const text = fromUtf8(bytes);
+  const isValid = !text.includes('\ufffd') || hexadecimal(utf8(text)) === hexadecimal(bytes);
+  return isValid ? sqlValue(text) : castToText(bytes);
 }
 
 /** Writes line breaks in a string literal as escapes, because tools may convert the line endings of SQL text. */

@@ -41,6 +41,7 @@ const LATER = `
   update customer set name = 'renamed' where id = 1; delete from customer where id = 5;
   insert into customer (id, region, name) values (20000, 'north', 'new');`;
 const ROWS = 'select * from customer order by id; select * from invoice order by id';
+const PUT_BACK = ['operate/restore-a-database.md', 'Put deleted rows back'] as const;
 const ENDLESS =
   'with recursive n(i) as (select 1 union all select i + 1 from n) select max(i) from n';
 
@@ -258,7 +259,7 @@ test('no file of a backup is replaced, also through a link, but a new one may be
 });
 
 test('deleted rows are put back without undoing later writes, or not at all', async () => {
-  const [select, insert] = blocksUnder('operate/restore-a-database.md', 'Put deleted rows back');
+  const [, select, insert] = blocksUnder(...PUT_BACK);
   const app = node.database('app');
   expect(await follow(select, root, local)).toMatchObject({ code: 0 });
   // Each statement names its columns, also beyond the first part of a result.
@@ -275,7 +276,7 @@ test('deleted rows are put back without undoing later writes, or not at all', as
 });
 
 test('rows are not put back over a later one, nor with what triggers have made of them', async () => {
-  const [, insert] = blocksUnder('operate/restore-a-database.md', 'Put deleted rows back');
+  const [, , insert] = blocksUnder(...PUT_BACK);
   const page = fs.readFileSync(
     new URL('../../../docs/operate/restore-a-database.md', import.meta.url),
   );
@@ -302,6 +303,54 @@ test('rows are not put back over a later one, nor with what triggers have made o
   const corrected = insert.replace(/^-- Correct.*/m, correction);
   expect(await follow(corrected, root, inShop)).toMatchObject({ code: 0, stderr: '' });
   expect(await balances()).toEqual({ v: '1=100,2=0,3=0' });
+});
+
+test('what a cascade has deleted is found, and put back with its bytes while the service writes', async () => {
+  const [list, select, insert] = blocksUnder(...PUT_BACK);
+  const busy = node.database('busy');
+  await busy.executeMultiple(`
+    create table customer (id integer primary key, region text, name text);
+    create table invoice (id text primary key, customer_id references Customer on delete cascade);
+    create table line (invoice_id references invoice on delete cascade);
+    create table visit (id integer primary key, customer_id references customer on delete set null);
+    create table click (visit_id references visit on delete cascade);
+    insert into customer values (1, 'north', cast(x'4dfc6c6c6572' as text)), (2, 'north', char(65533)), (3, 'south', '');
+    insert into invoice values ('a', 1), ('b', 3)`);
+  const content = () =>
+    busy.query(`select c.id, hex(name) as name, typeof(name) as type, i.id as invoice
+      from customer as c left join invoice as i on customer_id = c.id order by 1`);
+  const before = await content();
+  await delay(2);
+  const inBusy = { ...local, '2026-12-20T14:35:00Z': new Date().toISOString(), ' app ': ' busy ' };
+  await delay(2);
+  await busy.execute(MISTAKE);
+  await archived(node);
+
+  const { stdout } = await follow(list.replace('shell', 'shell -m list'), root, inBusy);
+  expect(stdout.trim().split('\n').sort()).toEqual([
+    'invoice|customer_id|Customer|CASCADE',
+    'line|invoice_id|invoice|CASCADE',
+    'visit|customer_id|customer|SET NULL',
+  ]);
+  expect(await follow(select, root, inBusy)).toMatchObject({ code: 0 });
+  let isServing = true;
+  const service = (async () => {
+    while (isServing) await busy.execute('insert into visit default values');
+  })();
+  const result = await follow(insert, root, inBusy);
+  isServing = false;
+  await service;
+  expect(result).toMatchObject({ code: 0, stderr: '' });
+  expect(await content()).toEqual(before);
+
+  const checks = [...insert.matchAll(/select \* from (\w+) where id in/g)].map(
+    ([, table]) => table,
+  );
+  expect(checks).toEqual(['customer', 'invoice']);
+  const explained = insert.replaceAll('insert into compared', 'explain query plan $&');
+  await busy.execute(MISTAKE);
+  const { stdout: plans } = await follow(explained, root, inBusy);
+  for (const table of checks) expect(plans).toMatch(`SEARCH ${table} USING`);
 });
 
 test('an encrypted backup in S3 is read with its key', async () => {

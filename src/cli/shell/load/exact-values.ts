@@ -1,6 +1,10 @@
-import { isUtf8 } from 'node:buffer';
 import { isBytes, type Value } from '../../../common/base/index.ts';
-import { formatBlob, quoteIdentifier, sqlValue } from '../../../common/sql/index.ts';
+import {
+  formatBlob,
+  quoteIdentifier,
+  sqlValue,
+  storedTextValue,
+} from '../../../common/sql/index.ts';
 import type { Queries } from './row-reader.ts';
 
 /*
@@ -36,7 +40,6 @@ function exactColumn(column: string): string {
 /** Returns SQL for a value that `exactColumn` has selected, with the same type and the same bytes. */
 function exactLiteral(value: Value): string {
   if (!isBytes(value)) return sqlValue(value);
-  const bytes = Buffer.from(value.buffer, value.byteOffset + 1, value.byteLength - 1);
-  if (value[0] !== TEXT_MARK.charCodeAt(0)) return formatBlob(bytes);
-  return isUtf8(bytes) ? sqlValue(bytes.toString()) : `CAST(${formatBlob(bytes)} AS TEXT)`;
+  const bytes = value.subarray(1);
+  return value[0] === TEXT_MARK.charCodeAt(0) ? storedTextValue(bytes) : formatBlob(bytes);
 }

@@ -9,6 +9,7 @@ import type { Rows } from '../load/row-reader.ts';
 /** Number of rows that are formatted at a time, in modes where column widths do not depend on all rows. */
 const GROUP_ROWS = 5_000;
 const ROW_BY_ROW: ReadonlySet<TableMode> = new Set(['csv', 'list', 'tabs', 'quote', 'insert']);
+const SQL_MODES: ReadonlySet<TableMode> = new Set(['quote', 'insert']);
 export const BYTE_ORDER_MARK = '\ufeff';
 
 export interface FileOptions {
@@ -48,13 +49,17 @@ export class Output {
     this.endOnce();
   }
 
-  /** Like `show`, for a result that arrives in parts. Only the modes that need all rows at once keep them in memory. */
-  async showParts(parts: AsyncIterable<Rows>): Promise<void> {
+  /**
+   * Like `show`, for a result that arrives in parts. Only the modes that need all rows at once keep them in memory. Those
+   * that print SQL ask `read` for the values as literals.
+   */
+  async showParts(read: (asLiterals: boolean) => AsyncIterable<Rows>): Promise<void> {
+    const hasLiterals = SQL_MODES.has(this.#options.mode);
     const held: Rows[] = [];
     let hasBegun = false;
-    for await (const part of parts) {
+    for await (const part of read(hasLiterals)) {
       if (!ROW_BY_ROW.has(this.#options.mode) || part.columns.length === 0) held.push(part);
-      else this.#showRows(part, !hasBegun);
+      else this.#showRows(part, !hasBegun, hasLiterals);
       hasBegun = true;
     }
     if (held.length === 0) this.endOnce();
@@ -68,7 +73,7 @@ export class Output {
     return { ...this.settings, mode, isForSpreadsheet };
   }
 
-  #showRows({ columns, rows }: Rows, isFirstPart: boolean): void {
+  #showRows({ columns, rows }: Rows, isFirstPart: boolean, hasLiterals = false): void {
     const options = this.#options;
     const size = ROW_BY_ROW.has(options.mode) ? GROUP_ROWS : Math.max(1, rows.length);
     for (let at = 0; at === 0 || at < rows.length; at += size) {
@@ -77,6 +82,7 @@ export class Output {
       const hasHeader = (isFirstPart && at === 0) || options.mode === 'insert';
       const text = formatTable(columns, values, {
         ...options,
+        hasLiterals,
         headers: hasHeader && options.headers,
       });
       const isNothing = text === '' && values.length === 0;
