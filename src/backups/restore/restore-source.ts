@@ -1,5 +1,6 @@
-import { statSync } from 'node:fs';
+import { rmSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
+import process from 'node:process';
 import type { DatabaseRestoreOptions, DatabaseRestoreResult } from '../../client/public.ts';
 import { codeOf, QuorateError } from '../../common/base/index.ts';
 import { checkAborted, makeTemporary } from '../../common/platform/index.ts';
@@ -77,6 +78,9 @@ export async function withRestoreSource<T>(
     options.temporaryRoot ?? systemTemporaryRoot(),
     'quorate-restore-',
   );
+  // The files may be decrypted, and a command exits at once if its output is closed, as by `| head`.
+  const removeAtExit = (): void => rmSync(temporary, { recursive: true, force: true });
+  process.on('exit', removeAtExit);
   try {
     const wanted = { ...options, temporary, mustReachAt: true };
     const source = await intactDatabases(backups, wanted).catch((error: unknown) => {
@@ -85,7 +89,9 @@ export async function withRestoreSource<T>(
     });
     return await use({ ...source, temporary });
   } finally {
-    await rm(temporary, { recursive: true, force: true });
+    await rm(temporary, { recursive: true, force: true }).finally(() =>
+      process.off('exit', removeAtExit),
+    );
   }
 }
 

@@ -1,7 +1,10 @@
 import process from 'node:process';
 import { onStopSignal } from '../../app/index.ts';
 
-/** Calls `run` with a signal that the first SIGINT or SIGTERM aborts. One after that, a second or more later, kills the process. */
+/**
+ * Calls `run` with a signal that the first SIGINT or SIGTERM aborts. One after that, a second or more later, kills the process.
+ * SIGHUP aborts it too, and ends the process once `run` has removed its temporary files, which may be decrypted.
+ */
 export async function interruptible<T>(
   run: (signal: AbortSignal, stop: () => void) => Promise<T>,
 ): Promise<T> {
@@ -11,11 +14,32 @@ export async function interruptible<T>(
     release();
     abort.abort();
   };
+  let isHungUp = false;
+  const hangUp = (): void => {
+    isHungUp = true;
+    // Writes to a closed terminal fail, which would end the process before it has cleaned up.
+    ignoreOutputErrors();
+    abort.abort();
+  };
+  // The progress line may meet the closed terminal before the signal arrives.
+  const ignore = (): void => undefined;
+  process.stderr.on('error', ignore);
+  process.on('SIGHUP', hangUp);
   try {
     return await run(abort.signal, stop);
   } finally {
     release();
+    process.stderr.off('error', ignore);
+    process.off('SIGHUP', hangUp);
+    // Node 20 aborts on a normal exit if its terminal is gone.
+    if (isHungUp) process.kill(process.pid, 'SIGHUP');
   }
+}
+
+/** Lets the process go on if its output cannot be written. Otherwise a command then ends at once. */
+export function ignoreOutputErrors(): void {
+  for (const output of [process.stdout, process.stderr])
+    output.removeAllListeners('error').on('error', () => undefined);
 }
 
 /** Like `interruptible`, but also aborts when standard output is closed, as in `… --watch | head`. */

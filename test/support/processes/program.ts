@@ -74,10 +74,14 @@ export function quorate(args: readonly string[], input = ''): Promise<Finished> 
   return Program.quorate(args, input).finish();
 }
 
-/** Runs the command line to its end, with a Ctrl-C at the moment when it begins to write into a directory. */
-export function quorateInterrupted(args: readonly string[], directory: string): Promise<Finished> {
+/** Runs the command line to its end, with a Ctrl-C or another signal at the moment when it begins to write into a directory. */
+export function quorateInterrupted(
+  args: readonly string[],
+  directory: string,
+  signal: NodeJS.Signals = 'SIGINT',
+): Promise<Finished> {
   const command = [process.execPath, '--import', INTERRUPT, PROGRAM, ...args];
-  return new Program(command, { env: { WATCHED: directory } }).finish();
+  return new Program(command, { env: { WATCHED: directory, SIGNAL: signal } }).finish();
 }
 
 /** Runs the command line several times, beginning at the same moment. */
