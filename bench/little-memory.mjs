@@ -77,6 +77,7 @@ const DRILLS = {
   'all killed, a scheduled backup': async () => {
     await Promise.all(nodes.map((node) => node.kill()));
     const backups = ['--backup-every', '1d', '--backup-to', join(dir, 'backups')];
+    if (values.encrypt) backups.push('--backup-key-file', keyFile);
     nodes.splice(
       0,
       nodes.length,

@@ -29,7 +29,7 @@ export { restoreToFile } from './files/restore-to-file.ts';
 export { type ColumnOrigin, columnOrigins, DEFINITIONS } from './in-process/column-origins.ts';
 export { HostedNode } from './in-process/hosted-node.ts';
 export { LeasedReader, type SharedReplica } from './in-process/leased-reader.ts';
-export { recordText } from './logging.ts';
+export { loggerFor, recordText } from './logging.ts';
 export { MemberReadiness } from './members/member-readiness.ts';
 export { RoleManager } from './members/role-manager.ts';
 export { DEFAULT_DIRECTORY, readNodeOptions } from './node-options/declarations.ts';
@@ -57,6 +57,7 @@ export {
   TLS_FILES,
   variablesOf,
 } from './variables/cluster-variables.ts';
+export { checkUnreadVariables } from './variables/ignored-variables.ts';
 export { developmentSettingsOf, modeOf } from './variables/mode.ts';
 export { NODE_VARIABLES } from './variables/node-variables.ts';
 export { unknownVariableWarnings } from './variables/unknown-variables.ts';

@@ -115,6 +115,11 @@ export interface NodeOptions {
    * refusing it. That needs as much free space as the directory uses. It is safe to set this at every start.
    */
   readonly encrypt?: boolean | undefined;
+  /**
+   * Allows this node to write unencrypted what is encrypted elsewhere. With `encryptionKey`, it allows backups without
+   * `backup.encryptionKey`. Without `encryptionKey`, it allows joining members that encrypt their data.
+   */
+  readonly unencrypted?: boolean | undefined;
   /** Number of reader threads, 1 to 16. Default 2, or 1 with less than 128 MiB of memory for pages. */
   readonly readers?: number | undefined;
   /**

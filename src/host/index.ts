@@ -2,6 +2,7 @@ export { DumpedIndex, type ExternalIndex } from './dumped-index.ts';
 export {
   directoryAddress,
   type Identity,
+  INFO,
   readIdentity,
   readText,
   replaceText,

@@ -105,6 +105,18 @@ export const DECLARATIONS: {
     read: (input) => input.has('encrypt'),
     variables: 'need a node',
   },
+  unencrypted: {
+    rule: BOOLEAN,
+    flags: {
+      security: {
+        '--unencrypted':
+          'with --key-file: allow backups without --backup-key-file. Without --key-file: allow joining members that encrypt their data',
+      },
+    },
+    read: (input) => input.has('unencrypted'),
+    // A replacement gets a key if any member has one, so it needs the flag only for its backups.
+    replacement: (options) => ({ '--unencrypted': hasReadableBackups(options) }),
+  },
   peers: {
     rule: ADDRESSES,
     flags: { cluster: { '--peers HOST:PORT,…': 'all nodes of the cluster, including this one' } },
@@ -378,6 +390,14 @@ export const DECLARATIONS: {
   log: { rule: A_FUNCTION, flags: { logging: LOG_OPTIONS } },
   temporary: { rule: BOOLEAN },
 };
+
+/** Whether the node encrypts its data directory, but not its backups. */
+export function hasReadableBackups({
+  encryptionKey,
+  backup,
+}: Pick<NodeOptions, 'encryptionKey' | 'backup'>): boolean {
+  return encryptionKey !== undefined && backup !== undefined && backup.encryptionKey === undefined;
+}
 
 function intervalText({ everyMs }: BackupSchedule): string {
   return everyMs === 'auto' ? everyMs : durationText(everyMs);

@@ -15,6 +15,7 @@ import { parseFileKeys } from '../../common/platform/index.ts';
 import { timersOf } from '../../core/node/index.ts';
 import { checkReachable } from '../../host/index.ts';
 import type { HttpOptions } from '../../http/public.ts';
+import { hasReadableBackups } from '../node-options/declarations.ts';
 import { namingFor } from '../node-options/naming.ts';
 import type { AnyNodeOptions, BackupSchedule, StartOptions } from '../options.ts';
 import { checkOptionTypes } from './option-rules.ts';
@@ -53,6 +54,12 @@ export function checkedOptions(
     throw new QuorateError(
       'OPTIONS',
       `${terms.option('encrypt', '--encrypt')} needs ${terms.option('encryptionKey', '--key-file')}`,
+    );
+  }
+  if (hasReadableBackups(options) && options.unencrypted !== true) {
+    throw new QuorateError(
+      'OPTIONS',
+      `this node encrypts its data, but would write unencrypted backups of it. Pass ${terms.option('backup.encryptionKey', '--backup-key-file')}, or ${terms.option('unencrypted', '--unencrypted')} if that is intended, as with a bucket that encrypts its objects`,
     );
   }
   if (options.http !== undefined) checkHttp(options.http, options);

@@ -14,6 +14,7 @@ import { sleep } from '../../common/platform/index.ts';
 import type { Node, NodePlatform, PeerBootstrap } from '../../core/node/index.ts';
 import { askAll, leaderEvidence, newestMembers, statusReportsOf } from '../../health/index.ts';
 import { clearFlag, type Identity, readFlags, setFlag } from '../../host/index.ts';
+import { checkEncryptionOfMembers } from './encrypted-members.ts';
 import { FormerMember, JoinRefused } from './former-member.ts';
 import { whyUnreachable } from './unreachable-servers.ts';
 
@@ -21,6 +22,8 @@ import { whyUnreachable } from './unreachable-servers.ts';
 export interface MemberContext extends NodePlatform {
   readonly node: Node;
   readonly log: Logger;
+  /** True if the node does not encrypt its data, and may not join members that do. */
+  readonly lacksKey?: boolean | undefined;
 }
 
 const RETRY_MS = 250;
@@ -154,7 +157,7 @@ async function explain(
  */
 async function attempt(
   cluster: Cluster,
-  { disk, log, terms = FLAG_TERMS }: MemberContext,
+  { disk, log, lacksKey, terms = FLAG_TERMS }: MemberContext,
   { id, address }: Identity,
   formerMember: FormerMember,
 ): Promise<void> {
@@ -172,8 +175,9 @@ async function attempt(
   if (holder?.role === 'spare') await confirmAdded(cluster, holder);
   if (holder !== undefined) return;
   const former = members.find((member) => sameAddress(member.address, address));
+  if (former !== undefined) await formerMember.checkGone(former);
+  if (lacksKey === true) await checkEncryptionOfMembers(cluster, members, address, terms);
   if (former !== undefined) {
-    await formerMember.checkGone(former);
     log('warn', 'removing the former member that had the address of this node', {
       former: former.id,
     });

@@ -4,6 +4,7 @@ import { type PeerAnswer, PeerBootstrap, peerAnswerOf } from '../../core/node/in
 import { askNode } from '../../health/index.ts';
 import { diskFailure, setFlag } from '../../host/index.ts';
 import type { StartOptions } from '../options.ts';
+import { askAboutEncryption } from './encrypted-members.ts';
 import type { MemberContext } from './join.ts';
 
 const ASK_MS = 2_000;
@@ -30,7 +31,20 @@ export function bootstrapWithPeers(
       throw diskFailure(error, 'bootstrap');
     });
   const ask = (address: string): Promise<PeerAnswer> => askPeer(client.cluster, address);
-  const bootstrap = new PeerBootstrap({ ...context, peers, ask, veto, beforeCreating });
+  // The founder never asks to join, so a missing key must be noticed before the cluster exists.
+  const vetoWithoutKey: BootstrapVeto = async () => {
+    const own = context.node.status().address;
+    const others = peers.filter((peer) => !sameAddress(peer, own));
+    const { objection } = await askAboutEncryption(client.cluster, others, context.terms);
+    return objection ?? (await veto?.());
+  };
+  const bootstrap = new PeerBootstrap({
+    ...context,
+    peers,
+    ask,
+    veto: context.lacksKey === true ? vetoWithoutKey : veto,
+    beforeCreating,
+  });
   void bootstrap.ended.finally(() => client.close());
   return bootstrap;
 }

@@ -7,6 +7,7 @@ import type { TlsOptions, TlsTrust } from '../../common/platform/public.ts';
 import { checkTokenPath, clientTokenIn, UsageError } from '../../settings/index.ts';
 import { DECLARATIONS } from '../node-options/declarations.ts';
 import { MEMBER_OPTIONS } from '../option-checks/replica-rules.ts';
+import { refuseMisnamedVariables } from './ignored-variables.ts';
 import { NODE_VARIABLES, type NodeExtras, nodeExtrasOf, requireFile } from './node-variables.ts';
 
 export interface NodeSettings extends NodeExtras {
@@ -85,6 +86,7 @@ export const KNOWN_VARIABLES: readonly string[] = [
 export function clusterSettingsOf(environment: Environment): ClusterSettings {
   const variables = variablesOf(environment);
   const { servers, node } = clusterOf(variables);
+  if (node !== undefined && !node.replica) refuseMisnamedVariables(environment, node.dir);
   const token = tokenOf(environment.QUORATE_TOKEN?.trim(), variables.QUORATE_TOKEN_FILE);
   if (token !== undefined && node !== undefined) {
     throw invalid(

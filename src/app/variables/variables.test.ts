@@ -1,4 +1,4 @@
-import { mkdirSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { directoryForTest } from '../../../test/support/temporary-directory.ts';
@@ -63,6 +63,31 @@ test.each([
   const [warning, other] = unknownVariableWarnings({ ...NODE, [name]: 'secret' });
   expect(warning).toMatch(new RegExp(`^${name} .* ${meant} `));
   expect([warning.includes('secret'), other]).toEqual([false, undefined]);
+});
+
+test('a variable that is named after an option stops a new node, and any node if it asks for a key', () => {
+  const [empty, used] = [directoryForTest('empty'), directoryForTest('used')];
+  writeFileSync(join(used, 'info.yaml'), '');
+  const keyFile = join(empty, 'key');
+  writeFileSync(keyFile, '7f'.repeat(32), { mode: 0o600 });
+  const read = (dir: string, variables: object) => () =>
+    clusterSettingsOf({ ...NODE, QUORATE_DIR: dir, ...variables });
+  const key = { QUORATE_ENCRYPTION_KEY: '7f'.repeat(32) };
+  for (const dir of [empty, used]) {
+    expect(read(dir, key)).toThrow(/^QUORATE_ENCRYPTION_KEY .* set QUORATE_KEY_FILE /);
+    expect(read(dir, key)).not.toThrow('7f7f');
+  }
+  // An entry point may have written the key to the file.
+  expect(read(used, { ...key, QUORATE_KEY_FILE: keyFile })).not.toThrow();
+  expect(read(empty, { QUORATE_HTTP_TOKENS: 'secret' })).toThrow('QUORATE_HTTP_TOKEN_FILE');
+  expect(read(used, { QUORATE_HTTP_TOKENS: 'secret' })).not.toThrow();
+  const backupKey = { QUORATE_BACKUP_ENCRYPTION_KEY: '7f'.repeat(32) };
+  const backups = { QUORATE_BACKUP_TO: 'backups', QUORATE_BACKUP_EVERY: 'auto' };
+  expect(read(used, { ...backupKey, ...backups })).toThrow('QUORATE_BACKUP_KEY_FILE');
+  expect(read(used, backupKey)).not.toThrow();
+  // A client stores nothing, and a replica makes its own key.
+  expect(clusterSettingsOf({ ...CLIENT, ...key }).node).toBeUndefined();
+  expect(clusterSettingsOf({ ...CLIENT, ...key, QUORATE_REPLICA: '1' }).node?.replica).toBe(true);
 });
 
 test('the variables that Kubernetes sets for a service called quorate get no warning', () => {

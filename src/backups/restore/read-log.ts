@@ -22,7 +22,6 @@ export interface LoggedBackup extends StoredLog {
   readonly storage: BackupStorage;
   readonly folder: BackupFolder;
   readonly manifest: Manifest;
-  readonly isEncrypted?: boolean;
   /** True if the backup is of an abandoned line, whose log no longer grows. */
   readonly isAbandoned?: boolean;
   /** Directory for downloaded files and for the databases that are built from them. */

@@ -18,6 +18,7 @@ import { temporaryFailure } from '../storage/temporary-directory.ts';
 import { type BuildProgress, bytesStep, writingStep } from './build-progress.ts';
 import type { ChosenSource } from './choose-cluster.ts';
 import { refuseEarly, type SizeRefusal } from './early-refusal.ts';
+import { checkEncryptionIsKept } from './kept-encryption.ts';
 import { fillNewDirectory } from './new-directory.ts';
 import { isoOf, type LoggedBackup, latestDate, optionsFor } from './read-log.ts';
 import { restoreDatabases } from './restore-databases.ts';
@@ -48,6 +49,8 @@ export interface RestoreBackupOptions extends Omit<RestoreOptions, 'databases'> 
   readonly s3?: S3Options | undefined;
   /** Text of the key file with which the backup was encrypted. */
   readonly backupKey?: string | undefined;
+  /** Allows restoring the data of an encrypted cluster without `encryptionKey`. */
+  readonly unencrypted?: boolean | undefined;
   readonly buildProgress?: BuildProgress | undefined;
 }
 
@@ -71,9 +74,13 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
   const source = { ...(await openSource(from, s3, backupKey)), cluster };
   checkApart(options.dir, source.storage.url);
   const warnings: string[] = [];
+  const checkManifest = (manifest: Manifest): void => {
+    const warning = checkEncryptionIsKept(manifest, options);
+    if (warning !== undefined) warnings.push(warning);
+  };
   const restored = await fillNewDirectory(options, (directory) => {
-    const wanted = { ...options, temporary: directory.temporary };
-    return withBackupDatabases(source, wanted, ({ databases, damaged, isEncrypted }) => {
+    const wanted = { ...options, checkManifest, temporary: directory.temporary };
+    return withBackupDatabases(source, wanted, ({ databases, damaged }) => {
       // One damaged database must not keep the others from being restored.
       const [first] = damaged.values();
       const isHopeless = damaged.size === Object.keys(databases).length;
@@ -81,12 +88,6 @@ export async function restoreBackup(options: RestoreBackupOptions): Promise<Rest
         throw damageRefusal(first);
       for (const finding of damaged.values())
         warnings.push(`${finding}, and was restored unchanged, with the damage`);
-      // A warning and not a refusal, since scripts for older releases restore in this way, perhaps on purpose.
-      if (isEncrypted && options.encryptionKey === undefined) {
-        warnings.push(
-          `the backup is encrypted, but ${options.dir} now holds its data UNENCRYPTED. To encrypt the data, restore into another directory with --key-file, and delete this directory only when the new restore has succeeded`,
-        );
-      }
       return restoreDatabases(directory, { ...options, databases }, openDatabaseFile, (name) =>
         warnings.push(
           `the schema of ${name} has objects that this build of SQLite cannot run. The database was restored anyway, and those objects fail when they are used`,
@@ -125,6 +126,8 @@ export interface WantedDatabases
   /** Runs no integrity check, so that only the damage that the manifest records is reported. */
   readonly skipsCheck?: boolean | undefined;
   readonly sizeRefusal?: SizeRefusal | undefined;
+  /** Called with the chosen backup before a database is decrypted. May throw. */
+  readonly checkManifest?: ((manifest: Manifest) => void) | undefined;
 }
 
 /** The wanted databases of a backup, as they were at the wanted moment. */
@@ -132,8 +135,6 @@ export interface BackupDatabases {
   readonly databases: Files;
   /** For each database that fails its integrity check, a sentence that says so. */
   readonly damaged: ReadonlyMap<string, string>;
-  /** Whether the backup is encrypted. The files in `databases` never are. */
-  readonly isEncrypted: boolean;
 }
 
 /**
@@ -164,6 +165,7 @@ async function buildDatabases(
     (only === undefined || matchesAny(only, name)) && !matchesAny(except, name);
   let point = await findRestorePoint(source, at, temporary, signal, isWanted);
   if (mustReachAt && typeof at === 'number') checkReached(point.backup, at);
+  wanted.checkManifest?.(point.backup.manifest);
   try {
     if (sizeRefusal !== undefined) await refuseEarly(point, sizeRefusal);
     for (;;) {
@@ -179,7 +181,7 @@ async function buildDatabases(
         const damaged = findingsIn(
           isChecked ? await checkIntegrity(backup, databases) : backup.manifest.databases,
         );
-        return { point, databases, damaged, isEncrypted: backup.isEncrypted === true };
+        return { point, databases, damaged };
       }
       point = await point.fallBack(wrong);
     }

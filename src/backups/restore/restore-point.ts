@@ -8,7 +8,6 @@ import {
   missingFiles,
   type RestoreTarget,
 } from '../storage/catalogue.ts';
-import { isEncryptedBackup } from '../storage/encrypted-files.ts';
 import { hostReader } from '../storage/log-entries.ts';
 import { readManifest } from '../storage/storage.ts';
 import { type ChosenSource, chooseCluster } from './choose-cluster.ts';
@@ -68,8 +67,7 @@ export async function findRestorePoint(
     const folder = must(folders.find((each) => each.name === wanted));
     const own = foldersOfCluster(folders, manifest.cluster);
     const log = await provenLogOf(hostReader(storage), own, manifest, signal);
-    const isEncrypted = isEncryptedBackup(whole);
-    return { storage, folder, manifest, temporary, signal, isEncrypted, isAbandoned, ...log };
+    return { storage, folder, manifest, temporary, signal, isAbandoned, ...log };
   };
   const chosen =
     typeof at === 'number'

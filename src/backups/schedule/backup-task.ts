@@ -29,6 +29,7 @@ import {
   savedDatabases,
   stagingKey,
 } from './make-backup.ts';
+import { NO_MEMBER_HAS_KEY, refuseMissingKey } from './missing-key.ts';
 import { MountCheck } from './mount-check.ts';
 import { NewestWatch } from './newest-watch.ts';
 import { Retention } from './retention.ts';
@@ -202,6 +203,7 @@ export class BackupTask {
   async #backUpIfDue(signal: AbortSignal): Promise<number> {
     const { node, storage, schedule } = this.#options;
     const everyMs = this.#periodMs;
+    if (this.#lacksKey) return await this.#leaveToOthers(signal);
     if (this.#isNothingDue) {
       this.#setProblem(NO_PROBLEM);
       return this.#untilNext();
@@ -260,6 +262,22 @@ export class BackupTask {
     if (isMade) return Math.min(CHECK_MS, everyMs - (now % everyMs));
     // The lag of this member grows until it hears of the first backup.
     return last === undefined ? Math.min(WATCH_MS, everyMs) : this.#idleMs;
+  }
+
+  /** Whether this member has no backup key, and has seen that the newest backup is encrypted (SEALED). */
+  get #lacksKey(): boolean {
+    const { keyIds = [], locked = [] } = this.#survey.findings;
+    return keyIds.length === 0 && locked.some(({ name }) => name === this.#lastName);
+  }
+
+  /** Claims no backup, so that a member with a key gets it, and reports it if there is no such member. */
+  async #leaveToOthers(signal: AbortSignal): Promise<number> {
+    await this.#askLeader(signal);
+    const hasKey = (await this.#otherReports()).some((report) => report?.keyIds?.length);
+    const problem = hasKey ? NO_PROBLEM : NO_MEMBER_HAS_KEY;
+    if (!hasKey && problem !== this.#reporter.problem) this.#options.log('warn', problem);
+    this.#setProblem(problem);
+    return this.#idleMs;
   }
 
   get #periodMs(): number {
@@ -487,6 +505,8 @@ export class BackupTask {
       const { cluster, folders } = line;
       const earlier = await manifestsOf(this.#options, line, signal);
       const newest = earlier.at(-1);
+      const before = { folders, newest, recorded: last?.name };
+      await refuseMissingKey(this.#options.storage, before, signal);
       // A period that is due gets a backup of its own, which then is the newest.
       const isAdopted =
         newest !== undefined &&

@@ -95,7 +95,8 @@ export async function makeBackup(
     // then be restored entirely from the copied entries.
     const start = await supervisor?.begin(staged, signal);
     // A database that has been deleted since may have entries in that log too, so the manifest must name it (BASE).
-    const listed = await databasesAt(parts, job.index, signal);
+    const status = await statusAt(parts, job.index, signal);
+    const listed = savedDatabases(status);
     const { checksums } = await unlessAborted(node.logEvidence(job.index), signal);
     const checksum = checksums.get(job.index);
     const anchor = checksum === undefined ? undefined : { index: job.index, checksum };
@@ -148,6 +149,7 @@ export async function makeBackup(
       deleted: deleted.length === 0 ? undefined : deleted,
       keyId: keyIdsOf(encryptionKey).at(0),
       isExtra: job.isExtra || undefined,
+      isDataEncrypted: Boolean(status.profile?.encryptionKeyId),
     };
     await writeManifest(disk, manifest);
     const confirm = async (): Promise<void> => {
@@ -176,18 +178,18 @@ async function writeManifest(disk: Disk, manifest: Manifest): Promise<void> {
 }
 
 /**
- * Waits until this node has applied the entry `index`, and returns its databases. A lagging member does not know the
+ * Waits until this node has applied the entry `index`, and returns its status. A lagging member does not know the
  * newest databases, so its backup would lack them.
  */
-async function databasesAt(
+async function statusAt(
   { node, platform: { clock } }: BackupContext,
   index: number,
   signal: AbortSignal,
-): Promise<readonly string[]> {
+): Promise<NodeStatus> {
   const start = clock.now();
   for (;;) {
     const status = await node.status();
-    if (status.applied >= index) return savedDatabases(status);
+    if (status.applied >= index) return status;
     if (clock.now() - start > BEHIND_MS) {
       const why = `this node is ${index - status.applied} log entries behind the leader, so it cannot make the backup`;
       throw new QuorateError('TIMEOUT', `${why}; another member may make it instead`);

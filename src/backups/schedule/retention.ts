@@ -5,7 +5,6 @@ import {
   messageOf,
   must,
   QuorateError,
-  settingNamed,
 } from '../../common/base/index.ts';
 import {
   clustersIn,
@@ -15,7 +14,6 @@ import {
   type NamedFolder,
 } from '../storage/catalogue.ts';
 import { removeDecisions } from '../storage/decisions.ts';
-import { isEncryptedBackup } from '../storage/encrypted-files.ts';
 import { listLines } from '../storage/line-listing.ts';
 import { judgeLines, type LineListing, linesIn, pastOfKeptLine } from '../storage/line-verdict.ts';
 import { linesBefore } from '../storage/lines.ts';
@@ -39,7 +37,6 @@ import { intervalsOf } from './timetable.ts';
 /** Delay before the next attempt if a backup was spared, and after an error. Each lists the whole destination. */
 const SPARED_MS = 10_000;
 const RETRY_MS = 60_000;
-const UNENCRYPTED = `this member writes unencrypted backups to a destination that holds encrypted ones: start it with the same ${settingNamed('--backup-key-file', 'backup.encryptionKey')} as the other members. If you no longer want to encrypt backups, move the encrypted ones elsewhere`;
 /** Matches the `-journal`, `-wal` and `-shm` files that appear if somebody opens a backup's file with SQLite. */
 const JOURNAL = /-(journal|wal|shm)$/;
 /** The files that list the others. They are removed last, so that an interrupted removal can be finished. */
@@ -80,8 +77,6 @@ interface Choice {
 }
 
 export interface Retained {
-  /** The backups that are kept besides the newest. */
-  readonly kept: readonly OwnFolder[];
   /** False if a backup was spared, because its log still reaches further than that of the newest one. */
   readonly isDone: boolean;
 }
@@ -111,15 +106,11 @@ export class Retention {
     const before = this.#attempt;
     const isWaiting = before.isDone || platform.clock.now() < before.retryAt;
     if (signal.aborted || (before.name === name && isWaiting)) return;
-    let outcome = { isDone: false, problem: NO_PROBLEM };
+    const outcome = { isDone: false, problem: NO_PROBLEM };
     try {
       // The backup is not there if the destination has changed. The log supervisor then asks for a new one.
       const newest = await findManifest(storage, name, signal);
-      const { kept = [], isDone = true } = newest ? await this.#remove(newest, keep, signal) : {};
-      const isMixed =
-        storage.encryptionKey === undefined &&
-        kept.some(({ manifest }) => manifest !== undefined && isEncryptedBackup(manifest));
-      outcome = { isDone, problem: isMixed ? UNENCRYPTED : NO_PROBLEM };
+      outcome.isDone = newest === undefined || (await this.#remove(newest, keep, signal)).isDone;
     } catch (error) {
       if (!signal.aborted) outcome.problem = `old backups cannot be removed: ${messageOf(error)}`;
     }
@@ -159,7 +150,7 @@ export class Retention {
       isWaiting = scope.displaced.length > 0 && now - this.#unused.since < ANSWER_MS;
       return isWaiting ? { ...scope, displaced: [] } : scope;
     });
-    return { ...retained, isDone: retained.isDone && !isWaiting };
+    return { isDone: retained.isDone && !isWaiting };
   }
 
   /** Also removes the operator's decisions once the lines that they have retired are gone. */
@@ -232,7 +223,7 @@ export async function removeOld(
   const past = abandoned.filter(({ cluster, index }) => index <= (ownPast[cluster] ?? -1));
   for (const group of [past, abandoned.filter((folder) => !past.includes(folder))])
     await removeAbandoned(storage, group, newest, choice.keptOfDisplaced, signal);
-  return { kept, isDone: removable.length === unwanted.length };
+  return { isDone: removable.length === unwanted.length };
 }
 
 /** Removes all but the last `keep` backups of abandoned and retired lines. */

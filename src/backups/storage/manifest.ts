@@ -68,6 +68,8 @@ export interface Manifest extends BackupName {
   readonly keyId?: string | undefined;
   /** True if a fault or a change of the clock has caused the backup, so that it must not displace scheduled ones. */
   readonly isExtra?: boolean | undefined;
+  /** Whether the member that made the backup encrypts its data directory. Missing up to release 0.8.0. */
+  readonly isDataEncrypted?: boolean | undefined;
 }
 
 /** Matches file names that are safe on every system and in URLs. `.` and `..` do not match. */
@@ -138,6 +140,7 @@ const FIELDS = objectOf({
   deleted: optional(listOf(text())),
   keyId: optional(text()),
   isExtra: optional(flag),
+  isDataEncrypted: optional(flag),
 });
 
 /** Parses a backup's manifest. Throws BACKUP_DAMAGED, with `location` as the file's location in the message. */

@@ -41,13 +41,15 @@ const CLUSTER_NEEDS_BACKUPS = '--cluster selects backups, so it cannot be used w
 const LATER_DATABASES =
   'A database created after a backup is not listed, but can be restored from the archived log of that backup.';
 
-const NOT_FOR_A_FILE = 'servers as table move dir address id key-file list except'.split(' ');
+const NOT_FOR_A_FILE =
+  'servers as table move dir address id key-file unencrypted list except'.split(' ');
 
 const NEW_CLUSTER_OPTIONS = {
   '--dir D': 'data directory for the first node; it must be empty or missing',
   '--address HOST:PORT': 'address of that node',
   '--id N': 'id of that node; default: random',
   ...KEY_FILE_OPTION,
+  '--unencrypted': 'allow restoring the backups of an encrypted cluster without --key-file',
 };
 
 const SOURCE_OPTIONS = {
@@ -178,6 +180,7 @@ async function runRestore(input: CommandInput): Promise<number> {
     const restored = await restoreBackup({
       ...options,
       backupKey,
+      unencrypted: input.has('unencrypted'),
       from,
       at,
       cluster,

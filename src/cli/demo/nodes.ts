@@ -42,7 +42,11 @@ export class DemoNode {
     const place = ['--dir', this.directory, '--address', this.address];
     const args = [program, 'start', ...place, ...SNAPSHOT_OPTIONS];
     if (others.length > 0) args.push('--join', others.join(','));
-    const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
+    // The shell may have the variables of a service, which `quorate start` refuses to ignore.
+    const env = Object.fromEntries(
+      Object.entries(process.env).filter(([name]) => !name.startsWith('QUORATE_')),
+    );
+    const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     this.#process = child;
     const log = `${this.directory}.log`;
     child.stderr.pipe(createWriteStream(log, { flags: 'a' }));

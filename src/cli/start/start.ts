@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import process from 'node:process';
 import {
+  checkUnreadVariables,
   credentialSources,
   DEFAULT_DIRECTORY,
   directoryAddress,
@@ -10,6 +11,7 @@ import {
   type LogRecord,
   lineSink,
   logFormatOf,
+  loggerFor,
   type NodeOptions,
   onStopSignal,
   type QuorateNode,
@@ -27,6 +29,7 @@ import {
   warnIfKeyIsWorldReadable,
 } from '../../settings/index.ts';
 import { type Command, groupedOptions } from '../command.ts';
+import { ignoreOutputErrors } from '../terminal/interrupt.ts';
 import { withTlsOptions } from '../terminal/suggested-commands.ts';
 
 /** Longest wait for a newly joined node to receive the cluster's data before the command reports it as ready. */
@@ -84,15 +87,16 @@ export const startCommand: Command = {
 };
 
 async function runStart(input: CommandInput): Promise<number> {
-  // Other commands end when their output cannot be written. A node goes on.
-  for (const output of [process.stdout, process.stderr])
-    output.removeAllListeners('error').on('error', () => undefined);
+  ignoreOutputErrors();
   const abort = new AbortController();
   const { stopSignal, interrupted } = watchSignals(abort);
   const options = nodeOptions(input, await locationOf(input));
+  const log = logSink(input);
+  const unread = options.replica ? [] : checkUnreadVariables(process.env, options.dir, input);
+  for (const message of unread) loggerFor(log)('warn', message);
   if (!process.stderr.isTTY) warnIfKeyIsWorldReadable(input);
   const node = await startWatchingNode(
-    { ...options, signal: abort.signal, log: logSink(input) },
+    { ...options, signal: abort.signal, log },
     { configuredBy: 'flags', sources: credentialSources(input, options) },
   ).catch((error: unknown) => {
     // A start that a signal has aborted has closed whatever it had opened.

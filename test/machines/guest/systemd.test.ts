@@ -134,7 +134,7 @@ describe.each([
     await guest.powerOffAfter(shell('INSERT INTO note VALUES (3)'));
     guest.boot({ hasSystemd: false });
     const restored = await guest.run(`mount -t tmpfs none /tmp && mount -o ro /dev/vdb /mnt/backup
-      quorate restore --dir /tmp/restored --address n1:9001 --backup-key-file ${secrets}/backup.key /mnt/backup/${name}
+      quorate restore --dir /tmp/restored --address n1:9001 --unencrypted --backup-key-file ${secrets}/backup.key /mnt/backup/${name}
       quorate dump /tmp/restored lab /tmp/lab.sqlite
       node -p "new (require('node:sqlite').DatabaseSync)('/tmp/lab.sqlite').prepare('${notes}').get()"`);
     await guest.cutPower();

@@ -137,8 +137,8 @@ test('a new key gets a new backup, and the status names the backups whose key is
       ...more,
       to,
     ]);
-  expect(await command('plain')).toEqual(saying(0, 'now holds its data UNENCRYPTED'));
-  expect((await command('sealed', '--key-file', keyFile)).said).not.toContain('warning');
+  // The cluster never had a key for its data, so the restore needs none.
+  expect(await command('plain')).toEqual(saying(0, 'now start the node'));
 
   const keyless = await restart(undefined);
   await expect

@@ -320,6 +320,7 @@ test('an embedded node has scheduled backups, encryption and an HTTP port', asyn
       QUORATE_BACKUP_EVERY: '1s',
       QUORATE_BACKUP_TO: 'scheduled',
       QUORATE_KEY_FILE: write('key', '0123456789abcdef'.repeat(4)),
+      QUORATE_BACKUP_KEY_FILE: write('backup-key', 'fedcba9876543210'.repeat(4)),
       QUORATE_HTTP: http,
     },
   );

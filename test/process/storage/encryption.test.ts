@@ -2,9 +2,10 @@ import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { type QuorateNode, startNode } from '../../../dist/app/index.js';
+import { startNode } from '../../../dist/app/index.js';
 import { listBackups, openSource, restoreBackup } from '../../../dist/backups/index.js';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
+import { filesContaining } from '../../support/files-containing.ts';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { freePort } from '../../support/processes/processes.ts';
 import {
@@ -36,21 +37,7 @@ const NEW = keyFile('new', `${Buffer.alloc(32, 7).toString('base64')}\r\n${'ab'.
 
 const OTHER = keyFile('other', 'cd'.repeat(32));
 
-/** Files in which a text of the application can be read. */
-function readable(directory: string): string[] {
-  const files = readdirSync(directory, { recursive: true, withFileTypes: true });
-  try {
-    return files
-      .filter(
-        (file) => file.isFile() && readFileSync(join(file.parentPath, file.name)).includes(SECRET),
-      )
-      .map(({ name }) => name);
-  } catch (error) {
-    // A running node renames and removes files. The search begins again, so that it misses none.
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return readable(directory);
-    throw error;
-  }
-}
+const readable = (directory: string): string[] => filesContaining(directory, SECRET);
 
 /** Rows whose text stands uncompressed in a log, more of them than a sort keeps in memory. */
 const ROWS = `create table t (id integer primary key, x text);
@@ -203,38 +190,6 @@ test.each(['directory', 's3'])('backups have a key of their own: %s', async (kin
   for (const text of ['before', 'behind']) expect(found.includes(`${SECRET} ${text}`)).toBe(true);
   rmSync(saved);
   await s3?.close();
-});
-
-test('a member that writes plain backups beside encrypted ones says so, with the cure', async () => {
-  const place = join(root, 'mixed');
-  const warnings: string[] = [];
-  const start = async (address: string, encryptionKey?: string) => {
-    const backup = { everyMs: 1_000, to: place, keep: 3, log: false };
-    return await startNode({
-      dir: join(root, 'mixing'),
-      address,
-      threads: false,
-      electionTimeoutMs: 2_000,
-      backup: encryptionKey === undefined ? backup : { ...backup, encryptionKey },
-      log: ({ level, message }) => void (level === 'warn' && warnings.push(message)),
-    });
-  };
-  const problemOf = async (node: QuorateNode) => {
-    const { backup } = await node.cluster.status(node.address);
-    return backup?.last === '' ? undefined : backup?.problem;
-  };
-  const encrypted = await start(`127.0.0.1:${await freePort()}`, readFileSync(OTHER, 'utf8'));
-  await encrypted.database('app').execute('create table t (x)');
-  await expect.poll(() => problemOf(encrypted), { timeout: 60_000 }).toBe('');
-  await encrypted.close();
-  expect(warnings).toEqual([]);
-  const plain = await start(encrypted.address);
-  const cure = /--backup-key-file.*move the encrypted ones/;
-  await expect.poll(() => problemOf(plain), { timeout: 60_000 }).toMatch(cure);
-  expect(warnings[0]).toMatch(cure);
-  // With the last encrypted backup gone, all backups are as this member makes them.
-  await expect.poll(() => problemOf(plain), { timeout: 60_000 }).toBe('');
-  await plain.close();
 });
 
 test('errors about keys say how to fix them', async () => {
