@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { serve } from '@hono/node-server';
 import { Hono } from 'hono';
-import { openDatabase, quorateErrorOf, shutDownOnSignal } from 'quorate';
+import { healthChecks, openDatabase, quorateErrorOf, shutDownOnSignal } from 'quorate';
 import { drizzle } from 'quorate/drizzle';
 import { note } from './tables.mjs';
 
@@ -16,14 +16,8 @@ const database = await openDatabase({
 const db = drizzle({ database });
 
 const app = new Hono();
-app.get('/serving', async (c) => {
-  const { state, reason } = await database.readiness();
-  return c.text(reason, state === 'serving' ? 200 : 503);
-});
-app.get('/readyz', async (c) => {
-  const { state, reason, unhealthy } = await database.readiness();
-  return c.text(unhealthy ?? reason, state === 'not-ready' || unhealthy ? 503 : 200);
-});
+const health = healthChecks(database);
+app.on('GET', ['/serving', '/readyz'], (c) => health(c.req.raw));
 app.get('/notes', async (c) => c.json(await db.select().from(note).limit(100)));
 // The client chooses the id, so it can repeat the request on any instance.
 app.put('/notes/:id', async (c) => {

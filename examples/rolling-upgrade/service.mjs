@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import process from 'node:process';
-import { startNode } from 'quorate';
+import { healthChecks, startNode } from 'quorate';
 
 const [version, dir, address, port, ...peers] = process.argv.slice(2);
 const { release, migrations, handlers } = await import(`./releases/${version}.mjs`);
@@ -38,15 +38,9 @@ try {
 }
 
 const shop = handlers(db);
+const health = healthChecks(node);
 let stopping = false;
 let isWarm = false;
-
-/** For the load balancer. */
-async function serving() {
-  const { state, reason } = await node.readiness();
-  if (isWarm && state === 'serving') return { status: 200, body: 'ok' };
-  return { status: 503, body: reason || 'it begins' };
-}
 
 /** @type {Record<string, (id: number, body: any) => Promise<unknown>>} */
 const routes = {
@@ -59,7 +53,7 @@ const routes = {
 
 /** @param {import('node:http').IncomingMessage} request */
 async function answer(request) {
-  if (request.url === '/serving') return serving();
+  if (request.url === '/serving') return { status: 503, body: { error: 'warming up' } };
   const [, id] = /\/(\d+)/.exec(request.url ?? '') ?? [];
   const route = routes[`${request.method} ${request.url?.replace(/\d+/, ':id')}`];
   if (route === undefined) return { status: 404, body: { error: 'no such route' } };
@@ -74,6 +68,7 @@ async function answer(request) {
 }
 
 const server = createServer((request, response) => {
+  if (request.url === '/serving' && isWarm) return void health.listener(request, response);
   void answer(request).then(({ status, body }) => {
     // Otherwise a keep-alive connection would delay the shutdown.
     response.shouldKeepAlive = !stopping;

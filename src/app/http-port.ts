@@ -8,8 +8,9 @@ import {
   termsOf,
   tlsPlaceholders,
 } from '../common/base/index.ts';
-import { type NodeMeasurements, SharedRequest } from '../common/metrics/index.ts';
+import type { NodeMeasurements } from '../common/metrics/index.ts';
 import { type LiveCredentials, systemClock } from '../common/platform/index.ts';
+import { promptReadiness } from '../health/index.ts';
 import { shippedFile } from '../host/index.ts';
 import type { HttpServer } from '../http/index.ts';
 import type { QuorateNode, StartOptions } from './options.ts';
@@ -31,7 +32,7 @@ export class HttpPort {
   #server: HttpServer | undefined;
   #served: ServedNode | undefined;
   #isStopping = false;
-  readonly #readinessRequest = new SharedRequest(systemClock, READINESS_TIMEOUT_MS, () =>
+  readonly #nodeReadiness = promptReadiness(systemClock, READINESS_TIMEOUT_MS, () =>
     this.#node.readiness(),
   );
 
@@ -61,7 +62,7 @@ export class HttpPort {
       startingWork: (address) => startingWork(address, tls),
       pageFile: (name) => shippedFile(`../dashboard/page/${name}`),
       readiness: () => port.#readiness(),
-      whyUnavailable: () => port.#whyUnavailable(),
+      whyUnavailable: (readiness) => port.#node.whyUnavailable(readiness),
       measurements,
       names: [http.address, options.address, http.url ?? ''],
     });
@@ -84,15 +85,7 @@ export class HttpPort {
   async #readiness(): Promise<Readiness> {
     if (this.#served === undefined) return notReady(STARTING);
     if (this.#isStopping) return notReady('the node is stopping');
-    const { value, isCurrent } = await this.#readinessRequest.latest();
-    if (value !== undefined && isCurrent) return value;
-    return notReady('the node is too busy to answer, or has stopped');
-  }
-
-  async #whyUnavailable(): Promise<string> {
-    const readiness = await this.#readiness();
-    if (readiness.state !== 'serving') return readiness.reason;
-    return readiness.unhealthy === undefined ? '' : await this.#node.whyUnavailable(readiness);
+    return await this.#nodeReadiness();
   }
 
   /**

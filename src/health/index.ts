@@ -1,6 +1,14 @@
 export { type AskStarting, askAll, askMembers, askNode } from './ask.ts';
 export type { MemberHealth } from './availability.ts';
 export { assessCluster, type ClusterHealth } from './health.ts';
+export {
+  type CheckAnswer,
+  type CheckedInstance,
+  type CheckName,
+  InstanceChecks,
+  isCheckName,
+  promptReadiness,
+} from './instance-checks.ts';
 export { withLeaderContacts } from './leader-contacts.ts';
 export { leaderEvidence } from './leader-evidence.ts';
 export { diagnoseLeaderless } from './leaderless.ts';

@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { isClusterToken, type TokenStore } from '../client/index.ts';
 import {
   ALL_RIGHTS,
+  bearerToken,
   type HttpRequestType,
   REQUIRED_RIGHTS,
   type Rights,
@@ -14,8 +15,6 @@ import {
   whyForbidden,
 } from '../common/rights/index.ts';
 import { HttpError } from './http-error.ts';
-
-const BEARER = /^bearer +(\S+)$/i;
 
 /** Ends something that a token has open, because the token was revoked. */
 export type OnRevoked = (reason: HttpError) => void;
@@ -190,7 +189,7 @@ function hostOf(address: string): string {
 }
 
 export function tokenOf({ headers }: IncomingMessage): string | undefined {
-  return BEARER.exec(headers.authorization ?? '')?.[1];
+  return bearerToken(headers.authorization);
 }
 
 function isIpOrLocalhost(hostname: string): boolean {

@@ -79,6 +79,18 @@ export class Exchange {
     }
   }
 
+  /** Whether the client of a public endpoint could also read the metrics, and with the same token all data. */
+  async mayMonitor(): Promise<boolean> {
+    const { access } = this.#context;
+    try {
+      await access.authorize(this.token, 'metrics', '');
+      access.checkHost(this.request);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
   /** Ends the response, which stops the work for it as a disconnect does. */
   #revoke(reason: HttpError): void {
     const response = this.#response;

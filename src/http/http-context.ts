@@ -1,16 +1,15 @@
 import type { Client, Database } from '../client/index.ts';
-import type { Clock, Limits, Logger, Readiness, Terms } from '../common/base/index.ts';
+import type { Clock, Limits, Terms } from '../common/base/index.ts';
 import type { NodeMeasurements } from '../common/metrics/index.ts';
 import type { Consumer, MemoryBudget, StreamCapacity } from '../common/rights/index.ts';
-import type { AskStarting } from '../health/index.ts';
+import type { AskStarting, CheckedInstance } from '../health/index.ts';
 import type { Access, Identity, OnRevoked } from './access.ts';
 import type { HttpOptions } from './options.ts';
 
 /** The parts of a node that its HTTP server uses. */
-export interface NodeAccess {
+export interface NodeAccess extends CheckedInstance {
   readonly limits: Limits;
   readonly clock: Clock;
-  readonly logger: Logger;
   /** Returns the client through which requests reach the cluster. Throws QuorateError while the node is starting. */
   readonly client: () => Client;
   /** HOST:PORT under which the members know this node. Throws QuorateError while the node starts. */
@@ -21,9 +20,6 @@ export interface NodeAccess {
   readonly terms: Terms;
   /** Asks another node, which is still starting up, for the progress of its startup tasks. */
   readonly startingWork: AskStarting;
-  readonly readiness: () => Promise<Readiness>;
-  /** Returns why the instance fails `/available`; '' = it passes. */
-  readonly whyUnavailable: () => Promise<string>;
   /** Returns the node's measurements promptly, even if the node is busy. */
   readonly measurements: () => Promise<NodeMeasurements>;
 }

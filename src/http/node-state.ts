@@ -1,25 +1,25 @@
-import { whyNotReady } from '../common/base/index.ts';
 import { CONTENT_TYPES, exposition, formatFor, nodeMetrics } from '../common/metrics/index.ts';
+import { type CheckName, InstanceChecks } from '../health/index.ts';
 import type { NodeAccess } from './http-context.ts';
 import type { Endpoint, Service } from './service.ts';
 
-/**
- * Status endpoints. `/healthz`: the process answers. `/readyz`: this instance may replace an older one; for rolling
- * deployments. `/serving`: it answers requests; for load balancers. `/available`: for Kubernetes, which has one probe
- * for both. Each returns the reason if the answer is no.
- * `/quorate/measurements`: measurements as JSON. `/metrics`: the same for Prometheus.
- */
-export function nodeStateService(
-  node: Pick<NodeAccess, 'readiness' | 'whyUnavailable' | 'measurements'>,
-): Service {
-  const alive = healthCheck(async () => '');
+/** Status endpoints: the health checks, measurements as JSON at `/quorate/measurements`, and for Prometheus at `/metrics`. */
+export function nodeStateService(node: NodeAccess): Service {
+  const checks = new InstanceChecks(node, node.clock);
+  const healthCheck = (name: CheckName): Endpoint => ({
+    type: 'health',
+    answer: async (exchange) => {
+      const { status, text } = await checks.answer(name, () => exchange.mayMonitor());
+      exchange.answer(status, 'text/plain', text);
+    },
+  });
   const endpoints: Readonly<Record<string, Endpoint>> = {
-    '/healthz': alive,
+    '/healthz': healthCheck('healthz'),
     // Path that tools for libSQL use.
-    '/health': alive,
-    '/readyz': healthCheck(async () => whyNotReady(await node.readiness())),
-    '/serving': healthCheck(async () => (await node.readiness()).reason),
-    '/available': healthCheck(node.whyUnavailable),
+    '/health': healthCheck('healthz'),
+    '/readyz': healthCheck('readyz'),
+    '/serving': healthCheck('serving'),
+    '/available': healthCheck('available'),
     '/quorate/measurements': {
       type: 'metrics',
       answer: async (exchange) => exchange.json(await node.measurements()),
@@ -34,14 +34,4 @@ export function nodeStateService(
     },
   };
   return (method, path) => (method === 'GET' ? endpoints[path] : undefined);
-}
-
-function healthCheck(problem: () => Promise<string>): Endpoint {
-  return {
-    type: 'health',
-    answer: async (exchange) => {
-      const reason = await problem();
-      exchange.answer(reason === '' ? 200 : 503, 'text/plain', `${reason || 'ok'}\n`);
-    },
-  };
 }

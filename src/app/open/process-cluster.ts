@@ -11,18 +11,17 @@ import {
   type Readiness,
   SERVING,
 } from '../../common/base/index.ts';
-import { SharedRequest } from '../../common/metrics/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
+import type { CheckedInstance } from '../../health/index.ts';
 import { asOperator } from '../../migrations/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { loggerFor } from '../logging.ts';
+import { PROBE_MS, whyUnhealthy } from '../monitoring/health-checks.ts';
 import type { WatchingNode } from '../running-node.ts';
 import { variablesOf } from '../variables/cluster-variables.ts';
 import { logSinkOf } from '../variables/node-variables.ts';
 import { endAfterFailure } from './failed-node.ts';
 
-/** Time limit of a health check, in ms. It outlasts an ordinary failover. */
-export const PROBE_MS = 2_000;
 const RETRY_MS = 100;
 
 /** Logs what `openDatabase` itself has to say, where the node logs. */
@@ -32,7 +31,7 @@ export const log: Logger = (level, message, fields) => {
 };
 
 /** The one node or client behind all calls of `openDatabase` in a process. */
-export interface ProcessCluster {
+export interface ProcessCluster extends Pick<CheckedInstance, 'whyUnavailable'> {
   readonly isDevelopment?: boolean;
   database(name: string, options: DatabaseOptions): Database;
   /** Resolves once the cluster answers, however long that takes. Throws errors that waiting does not solve. */
@@ -45,16 +44,13 @@ export interface ProcessCluster {
 }
 
 export function clusterOfNode(node: WatchingNode): ProcessCluster {
-  const request = new SharedRequest(systemClock, PROBE_MS, () => node.readiness());
+  const { readiness, whyUnavailable } = node.checkedInstance;
   return {
     database: (name, options) => node.database(name, options),
     reached: () => node.readyAsMember(),
     copied: async (database) => node.readyWithData(await untilAnswered(database)),
-    async readiness() {
-      const { value, isCurrent } = await request.latest();
-      if (value !== undefined && isCurrent) return value;
-      return notReady('the node is too busy to answer, or has stopped');
-    },
+    readiness,
+    whyUnavailable,
     close: () => node.close(),
   };
 }
@@ -94,6 +90,7 @@ export function clusterOfClient(client: ClusterClient): ProcessCluster {
         () => SERVING,
         (error: unknown) => notReady(messageOf(error)),
       ),
+    whyUnavailable: whyUnhealthy,
     close: () => client.close(),
   };
 }

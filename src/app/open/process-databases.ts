@@ -14,6 +14,7 @@ import {
 import { systemClock } from '../../common/platform/index.ts';
 import type { Migrations } from '../../migrations/public.ts';
 import { migrationsFromFolder } from '../files/migration-files.ts';
+import type { Checked } from '../monitoring/health-checks.ts';
 import { consistencyOf, variablesOf } from '../variables/cluster-variables.ts';
 import { modeOf } from '../variables/mode.ts';
 import { openCluster } from './choose-cluster.ts';
@@ -22,7 +23,7 @@ import { DevelopmentMigrations } from './development-migrations.ts';
 import { awaitsFirstMigration } from './migration-folder.ts';
 import { withMigrationNotice } from './migration-notice.ts';
 import type { ApplicationDatabase, OpenOptions } from './open-options.ts';
-import type { ProcessCluster } from './process-cluster.ts';
+import { log, type ProcessCluster } from './process-cluster.ts';
 
 const POLL_MS = 50;
 
@@ -96,7 +97,7 @@ export class ProcessDatabases {
     database: Database,
     cluster: ProcessCluster,
     development: Opened['development'],
-  ): ApplicationDatabase {
+  ): ApplicationDatabase & Checked {
     schemaAccess(database).hasSafeDefaults = true;
     const closeHandle = database.close.bind(database);
     let closing: Promise<void> | undefined;
@@ -117,7 +118,8 @@ export class ProcessDatabases {
       await closing;
     };
     if (cluster.isDevelopment) database.once = replacingJobs(database);
-    return Object.assign(database, { readiness, close });
+    const checkedInstance = { readiness, whyUnavailable: cluster.whyUnavailable, logger: log };
+    return Object.assign(database, { readiness, close, checkedInstance });
   }
 
   #useCluster(): Promise<ProcessCluster> {

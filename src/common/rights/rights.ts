@@ -54,6 +54,11 @@ const NOT_ALL = "the request needs a token for all databases ('*')";
 const NO_TOKEN_SUFFICES =
   'a token does not allow this request: it needs a certificate that the cluster trusts, and no token';
 
+/** Returns the token in the value of an HTTP header `Authorization`. */
+export function bearerToken(authorization = ''): string | undefined {
+  return /^bearer +(\S+)$/i.exec(authorization)?.[1];
+}
+
 /** Returns the rights of the token string `text`, given what is stored under its id; undefined = it is not valid. */
 export function rightsOfToken(text: string, stored: StoredToken | undefined): Rights | undefined {
   if (stored === undefined || !isSame(stored.digest, digestOf(text))) return undefined;
