@@ -1,8 +1,17 @@
 /* The first process of a project runs the development node. Later ones are its clients, and take over when it ends. */
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { codeOf, type Logger, must, Notice, parseAddress, pause } from '../../common/base/index.ts';
-import { openNetwork, systemClock } from '../../common/platform/index.ts';
+import { dirname } from 'node:path';
+import {
+  codeOf,
+  type Logger,
+  must,
+  Notice,
+  parseAddress,
+  pause,
+  QuorateError,
+} from '../../common/base/index.ts';
+import { directoryId, openNetwork, systemClock } from '../../common/platform/index.ts';
 import { directoryAddress } from '../../host/index.ts';
 import type { SharedReplica } from '../in-process/leased-reader.ts';
 import type { WatchingNode } from '../running-node.ts';
@@ -14,7 +23,7 @@ const HOST = '127.0.0.1';
 
 /**
  * Starts the node of `developmentSettingsOf`, on its last port if that is free. Returns undefined if another process or
- * thread has the directory. Throws the other errors of `startNode`.
+ * thread has the directory. Throws DIRECTORY_UNUSABLE if the project's folder is gone, and the other errors of `startNode`.
  */
 export async function startDevelopmentNode(
   settings: ClusterSettings,
@@ -22,6 +31,14 @@ export async function startDevelopmentNode(
   share?: (replica: SharedReplica) => void,
 ): Promise<WatchingNode | undefined> {
   const { dir, encryptionKey } = must(settings.development);
+  const project = dirname(dir);
+  // A start would create the folder again, and acknowledge writes that the renamed project never sees.
+  if ((await directoryId(project)) === undefined) {
+    throw new QuorateError(
+      'DIRECTORY_UNUSABLE',
+      `the project's folder ${project} has been renamed or deleted. Restart this process in the project's new folder`,
+    );
+  }
   const startAt = (address: string): Promise<WatchingNode | undefined> => {
     const node = { ...must(settings.node), address, moved: true };
     return startConfiguredNode(node, settings.variables, { share, isDevelopment: true });

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import process from 'node:process';
 import { expect, onTestFinished, test } from 'vitest';
@@ -51,6 +51,21 @@ test('processes that start together share one node and its HTTP port, and one ta
   await owners[0].stop('SIGKILL');
   for (const other of all.filter((each) => !each.hasEnded))
     expect(await other.ask('query', COUNT)).toEqual([{ items: 3 }]);
+});
+
+test('a process does not create the folder of a renamed project again', async () => {
+  const shop = new Shop();
+  const server = shop.start(DEVELOPMENT);
+  await server.ask('query', ADD);
+  const worker = shop.start(DEVELOPMENT);
+  await worker.ask('query', ADD);
+  const renamed = new Shop();
+  rmSync(renamed.directory, { recursive: true });
+  renameSync(shop.directory, renamed.directory);
+  await server.finish();
+  await expect.poll(() => worker.stderr, PATIENT).toContain('has been renamed or deleted');
+  expect(existsSync(shop.directory)).toBe(false);
+  expect(await renamed.script(DEVELOPMENT, COUNT)).toMatchObject({ stdout: '[{"items":2}]\n' });
 });
 
 test('the node keeps its port while scripts that start together pass it on', async () => {
