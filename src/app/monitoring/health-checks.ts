@@ -1,17 +1,10 @@
-import { QuorateError, type Readiness } from '../../common/base/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
+import type { Readiness } from '../../common/base/public.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { bearerToken } from '../../common/rights/index.ts';
-import {
-  type CheckAnswer,
-  type CheckedInstance,
-  InstanceChecks,
-  isCheckName,
-} from '../../health/index.ts';
-import type { HealthChecks, HealthChecksOptions } from './health-check-types.ts';
-
-/** Time limit of a health check, in ms. It outlasts an ordinary failover. */
-export const PROBE_MS = 2_000;
+import { type CheckAnswer, InstanceChecks, isCheckName } from '../../health/index.ts';
+import { isChecked } from './checked.ts';
 
 const HEADERS = { 'content-type': 'text/plain', 'cache-control': 'no-store' };
 const NOT_FOUND: CheckAnswer = {
@@ -19,10 +12,31 @@ const NOT_FOUND: CheckAnswer = {
   text: 'the path must end in /healthz, /serving, /readyz or /available\n',
 };
 
-/** A node, or a database of `openDatabase`. The property is not part of their public types. */
-export interface Checked {
-  readonly checkedInstance: CheckedInstance;
+/** Options of `healthChecks`. */
+export interface HealthChecksOptions {
+  /**
+   * A caller that sends one of these as `Authorization: Bearer TOKEN` is told why a check fails. Undefined and empty ones
+   * are ignored, so you can pass a variable that is not always set. Default: none, and only the log has the reason.
+   */
+  readonly tokens?: readonly (string | undefined)[] | undefined;
 }
+
+/** A handler for the request and response of `node:http`, and so of Express. */
+export type HealthListener = (
+  request: {
+    readonly url?: string | undefined;
+    readonly headers: { readonly authorization?: string | undefined };
+  },
+  response: {
+    writeHead(status: number, headers: Record<string, string>): unknown;
+    end(text: string): unknown;
+  },
+) => Promise<void>;
+
+/** The result of `healthChecks`: a Fetch handler, as Hono and Next.js take one. `listener` does the same for `node:http`. */
+export type HealthChecks = ((request: Request) => Promise<Response>) & {
+  readonly listener: HealthListener;
+};
 
 /**
  * Returns a Fetch handler that answers the [health checks](docs/operate/health-checks.md) on your application's port, for
@@ -63,19 +77,10 @@ export function healthChecks(
     const { status, text } = await answer(url, headers.get('authorization') ?? undefined);
     return new Response(text, { status, headers: HEADERS });
   };
-  const listener: HealthChecks['listener'] = async ({ url = '', headers }, response) => {
+  const listener: HealthListener = async ({ url = '', headers }, response) => {
     const { status, text } = await answer(url, headers.authorization);
     response.writeHead(status, HEADERS);
     response.end(text);
   };
   return Object.assign(handler, { listener });
-}
-
-function isChecked(source: unknown): source is Checked {
-  return 'checkedInstance' in Object(source);
-}
-
-/** `whyUnavailable` of an instance that is no member, and so need not stay available for the others' sake. */
-export async function whyUnhealthy({ unhealthy = '' }: Readiness): Promise<string> {
-  return unhealthy;
 }

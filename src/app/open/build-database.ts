@@ -1,7 +1,7 @@
 import { createClient } from '../../client/index.ts';
 import { notReady, QuorateError, type Readiness } from '../../common/base/index.ts';
 import { SystemRandom, systemClock } from '../../common/platform/index.ts';
-import { type Checked, whyUnhealthy } from '../monitoring/health-checks.ts';
+import { type Checked, whyUnhealthy } from '../monitoring/checked.ts';
 import type { ApplicationDatabase } from './open-options.ts';
 import { log } from './process-cluster.ts';
 

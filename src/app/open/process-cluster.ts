@@ -16,7 +16,7 @@ import type { CheckedInstance } from '../../health/index.ts';
 import { asOperator } from '../../migrations/index.ts';
 import type { ClusterClient } from '../cluster-client.ts';
 import { loggerFor } from '../logging.ts';
-import { PROBE_MS, whyUnhealthy } from '../monitoring/health-checks.ts';
+import { PROBE_MS, whyUnhealthy } from '../monitoring/checked.ts';
 import type { WatchingNode } from '../running-node.ts';
 import { variablesOf } from '../variables/cluster-variables.ts';
 import { logSinkOf } from '../variables/node-variables.ts';

@@ -14,7 +14,7 @@ import {
 import { systemClock } from '../../common/platform/index.ts';
 import type { Migrations } from '../../migrations/public.ts';
 import { migrationsFromFolder } from '../files/migration-files.ts';
-import type { Checked } from '../monitoring/health-checks.ts';
+import type { Checked } from '../monitoring/checked.ts';
 import { consistencyOf, variablesOf } from '../variables/cluster-variables.ts';
 import { modeOf } from '../variables/mode.ts';
 import { openCluster } from './choose-cluster.ts';
