@@ -94,8 +94,9 @@ async function measure(name, work) {
 }
 
 function start(i, address) {
-  const options = ['--dir', join(dir, String(i)), '--address', address, '--join', servers.join()];
-  return startNode(...options, ...(i === 0 ? ['--start', 'bootstrap'] : []));
+  // The nodes start one after another, so the first cannot wait for the others.
+  const peers = servers.slice(0, i + 1).join();
+  return startNode('--dir', join(dir, String(i)), '--address', address, '--peers', peers);
 }
 
 /** Returns the lines with a pattern that the nodes have printed. */

@@ -43,7 +43,9 @@ const db = connect({ servers, database: 'app', ...HOUR });
 const start = (i, ...more) => {
   const place = ['--dir', join(dir, String(i)), '--address', servers[i]];
   if (values.encrypt) place.push('--key-file', keyFile);
-  return startNode(...place, '--join', servers.join(), '--memory', values.memory, ...more);
+  // The nodes start one after another, so the first cannot wait for the others.
+  const peers = servers.slice(0, nodes.length + 1);
+  return startNode(...place, '--peers', peers.join(), '--memory', values.memory, ...more);
 };
 const repeat = async (count, run) => {
   for (let i = 0; i < count; i++) await run();
@@ -90,7 +92,7 @@ const DRILLS = {
 
 let most = 0;
 try {
-  nodes.push(await start(0, '--start', 'bootstrap'));
+  nodes.push(await start(0));
   while (nodes.length < servers.length) nodes.push(await start(nodes.length));
   console.log(`${ROWS} rows, --memory ${values.memory}; peak memory of each node in MB`);
   await measure('filling', fill);

@@ -54,7 +54,7 @@ for (const way of values.ways.split(',')) await measureOnNewNode(way);
 async function measureOnNewNode(way) {
   const dir = mkdtempSync(join(values.dir, 'quorate-bench-online-'));
   const address = await freeAddress();
-  const node = await startNode('--dir', dir, '--address', address, '--start', 'bootstrap');
+  const node = await startNode('--dir', dir, '--address', address);
   const db = connect({ servers: [address], database: 'app' });
   try {
     const entries = [sqlMigration('user', table('user', ''))];

@@ -32,6 +32,7 @@ export { LeasedReader, type SharedReplica } from './in-process/leased-reader.ts'
 export { loggerFor, recordText } from './logging.ts';
 export { MemberReadiness } from './members/member-readiness.ts';
 export { RoleManager } from './members/role-manager.ts';
+export { RollCall } from './members/roll-call.ts';
 export { DEFAULT_DIRECTORY, readNodeOptions } from './node-options/declarations.ts';
 export { flagsIn } from './node-options/flags.ts';
 export { lineSink, logFormatOf } from './node-options/log-lines.ts';
@@ -42,9 +43,14 @@ export { startConfiguredNode, takeOverNode } from './open/configured-node.ts';
 export { startDevelopmentNode, startOrFindNode } from './open/development-node.ts';
 export { hasDirectory } from './open/directory-node.ts';
 export { dropInNode } from './open/drop-in-node.ts';
+export { checkedOptions } from './option-checks/check-options.ts';
 export type { LogRecord, NodeOptions, QuorateNode, ReplicaOptions, S3Options } from './options.ts';
 export { READY_MS, startWatchingNode } from './running-node.ts';
+export { AddressClaims } from './start/address-claims.ts';
 export { joinCluster } from './start/join.ts';
+export { bootstrapWithPeers, isPeer } from './start/peers.ts';
+export { isFresh, recordPlan } from './start/record-plan.ts';
+export { othersToJoin, planStart } from './start/start-plan.ts';
 export { startingWork } from './start/starting-answer.ts';
 export { startNode } from './start-node.ts';
 export {

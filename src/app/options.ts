@@ -26,7 +26,7 @@ import type { NodeStatus } from '../core/node/public.ts';
 import type { HttpOptions } from '../http/public.ts';
 
 /** How a node starts when its data directory is empty. A node that has data always resumes from it. */
-export type StartMode = 'auto' | 'bootstrap' | 'wait';
+export type StartMode = 'auto' | 'wait';
 
 export type { BackupSchedule, RestoreOptions, RestoreResult, S3Options };
 
@@ -60,9 +60,7 @@ export interface NodeOptions {
   readonly join?: readonly string[] | undefined;
   /**
    * How a node starts when its data directory is empty. 'auto' (default) joins if `join` is given, and otherwise
-   * bootstraps a cluster of one. 'wait' waits until a client adds the node. 'bootstrap' creates a cluster unless a
-   * member in `join` answers within seconds. Use it for the first start only, or use `peers`: a node whose disk was
-   * wiped while the others are unreachable would create a second, empty cluster.
+   * bootstraps a cluster of one. 'wait' waits until a client adds the node.
    */
   readonly start?: StartMode | undefined;
   /** Numbers of voters and stand-bys that the leader maintains, default 3 and 3. 'manual': clients assign the roles. */
@@ -287,11 +285,11 @@ export interface QuorateNode<D extends object = Row> extends AsyncDisposable {
    * TIMEOUT after `timeoutMs` (default 60 000 for the node, no limit for migrations).
    *
    * When three or more `peers` create a cluster, it also waits until they are voters, so that the first writes survive
-   * a failure. A spare that is about to be promoted waits for its data, which `db.local` needs. Each of these two
-   * waits ends without an error after 10 s, or at `timeoutMs`.
+   * a failure. A spare that is about to be promoted waits for that. Each of these two waits ends without an error
+   * after 10 s, or at `timeoutMs`. A node with the option `replica` is ready once it reaches the leader.
    *
-   * A node with the option `replica` is ready once it reaches the leader. With `local: true`, it also waits until it has
-   * copied the data, which `db.local` needs; by default without a time limit.
+   * With `local: true`, a replica or a new member also waits until it has copied the data, which `db.local` needs; by
+   * default without a time limit. A spare for which the leader has no role gets no data, and does not wait.
    * @example
    * await node.ready();
    * server.listen(8080);

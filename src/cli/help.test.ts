@@ -54,8 +54,8 @@ test('quorate start groups its options, and lists tuning and limits only with --
   expect(await help('help start --help-all')).toBe(all);
 });
 
-test('quorate start warns of --start bootstrap, and advises one backup destination', async () => {
+test('quorate start shows clusters only with --peers, and advises one backup destination', async () => {
   const text = oneLine(await help('start --help-all'));
-  expect(text).toMatch(/for the first start only, .* a second cluster/);
+  expect(text).not.toMatch(/quorate start --dir \S+ --address \S+ (?!(\\ )?--peers)/);
   expect(text).toContain('use the same one for all members');
 });

@@ -30,7 +30,7 @@ export function splitBrainWarning(
   return (
     `there are two clusters: this node belongs to a cluster of size ${size}, but a different cluster answers at ${foreign.join(', ')}. If that is intended, remove those addresses from ` +
     `the ${terms.setting('--peers')} or ${terms.setting('--join')} of this node. Otherwise find out which cluster has your data. Stop the nodes of the other cluster, rename their data directories ` +
-    `(keep them, since they hold everything that was written to that cluster), and start those nodes again without ${terms.setting('--start', 'bootstrap')}`
+    `(keep them, since they hold everything that was written to that cluster), and start those nodes again with ${terms.setting('--peers')} and the addresses of all nodes`
   );
 }
 

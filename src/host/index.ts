@@ -5,6 +5,7 @@ export {
   INFO,
   readIdentity,
   readText,
+  removeText,
   replaceText,
   writeIdentity,
 } from './identity.ts';

@@ -125,9 +125,7 @@ describe.skipIf(missing !== undefined)(`installed (${missing ?? 'yes'})`, () => 
     for (let i = 0; i < 3; i++) addresses.push(`127.0.0.1:${await freePort()}`);
     const start = (i: number): Program => {
       const place = ['--dir', join(root, name, String(i)), '--address', addresses[i] ?? ''];
-      const founds = i === 0 ? ['--start', 'bootstrap'] : [];
-      const options = ['--join', addresses.join(), ...founds];
-      return new Program([...run, PROGRAM, 'start', ...place, ...options]);
+      return new Program([...run, PROGRAM, 'start', ...place, '--peers', addresses.join()]);
     };
     const nodes = [0, 1, 2].map((i) => start(i));
     await Promise.all(nodes.map((node) => node.says('serves')));

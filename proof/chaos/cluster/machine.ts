@@ -183,7 +183,7 @@ export class Machine {
       heartbeatMs,
       snapshot: { threshold: this.snapshotEntries, trailing: SNAPSHOT_TRAILING },
       ...(backups && { backup: { ...backup, to: backups } }),
-      ...(join.length === 0 ? { start: 'bootstrap' } : { join }),
+      ...(join.length === 0 ? {} : { join }),
     };
     const options: ApplicationOptions = { node, listen: parseAddress(this.applicationAddress) };
     return [process.execPath, APPLICATION, JSON.stringify(options)];
@@ -240,11 +240,11 @@ export class Machine {
   }
 
   #manual(join: readonly string[]): string[] {
-    const start = join.length === 0 ? 'bootstrap' : 'wait';
+    const start = join.length === 0 ? 'auto' : 'wait';
     return ['--roles', 'manual', '--id', String(this.id), '--start', start];
   }
 
   #automatic(join: readonly string[]): string[] {
-    return join.length === 0 ? ['--start', 'bootstrap'] : ['--join', join.join()];
+    return join.length === 0 ? [] : ['--join', join.join()];
   }
 }

@@ -16,9 +16,9 @@ export async function startCluster(directory, nodes, options) {
   try {
     for (const [index, address] of addresses.entries()) {
       const place = ['--dir', join(directory, `node-${index + 1}`), '--address', address];
-      const founds = index === 0 ? ['--start', 'bootstrap'] : [];
-      const common = ['--join', addresses.join(','), '--http', ports[index], ...options];
-      const flags = ['--log-level', 'warn', ...place, ...founds, ...common];
+      // The nodes start one after another, so the first cannot wait for the others.
+      const peers = ['--peers', addresses.slice(0, index + 1).join(',')];
+      const flags = ['--log-level', 'warn', ...place, ...peers, '--http', ports[index], ...options];
       started.push(await startNodeProcess(flags, { onOutput: showErrors }));
     }
   } catch (error) {

@@ -47,9 +47,9 @@ export class Fleet {
     if (known.size > 1) throw new Violation('M20', `one cluster has ${known.size} names`);
   }
 
-  /** Adds a machine with an empty disk and an unused id, at a free address. */
-  create(address: string): SimulatedProcess {
-    const member = new SimulatedProcess(this.#environment, ++this.#lastId, address);
+  /** Adds a machine with an empty disk and by default an unused id, at a free address. */
+  create(address: string, id: NodeId = ++this.#lastId): SimulatedProcess {
+    const member = new SimulatedProcess(this.#environment, id, address);
     this.#processes.push(member);
     return member;
   }

@@ -29,7 +29,9 @@ import type {
 } from '../../../src/core/machine/index.ts';
 import {
   type ConsensusWatch,
+  type DirectoryFacts,
   type Node,
+  type NodeOptions,
   type NodePlatform,
   SHARED_READ_STATE_BYTES,
   SharedReadState,
@@ -167,6 +169,12 @@ export class SimulatedProcess {
   replica: { readonly of: readonly string[]; readonly network: Network } | undefined;
   /** False if the node behaves like C dqlite, or like a release without replicas. */
   servesReplicas = false;
+  /** Called at each start once the disk is read. It decides how the node starts, in place of the caller of `start`. */
+  beforeStart:
+    | ((platform: NodePlatform, facts: DirectoryFacts) => Promise<NodeOptions['start']>)
+    | undefined;
+  /** Whether the node may end with this error, at its start or later. */
+  isRefusal: ((error: unknown) => boolean) | undefined;
   /** Called at each start, to run further parts of the process beside the node. */
   onStarted: ((started: StartedNode) => void) | undefined;
   /** Called when a reader gets a dry run of migrations. */
@@ -269,6 +277,9 @@ export class SimulatedProcess {
       excuse();
     } else if (this.damaged && error instanceof QuorateError && DAMAGE.has(error.code)) {
       this.#environment.log('info', this.address, `refuses to start: ${error.message}`);
+      this.stop(false);
+    } else if (this.isRefusal?.(error)) {
+      this.#environment.log('info', this.address, `refuses to run: ${error}`);
       this.stop(false);
     } else if (this.damaged && String(error).includes(`${PAGES_NAME} is damaged`)) {
       // The next start does without it.
@@ -501,6 +512,8 @@ export class SimulatedProcess {
       guard: (check) => this.#guard(check),
     });
     const found = await code.FoundDirectory.read(disk, port, recorder.work);
+    const platform = { disk, network: network.at(this.address), clock, random: own };
+    const start = this.beforeStart ? await this.beforeStart(platform, found.facts()) : mode;
     const node = await code.Node.start(
       {
         id: this.id,
@@ -520,7 +533,7 @@ export class SimulatedProcess {
         directory,
         electionTimeoutMs: this.#environment.electionTimeoutMs(this.id),
         heartbeatMs: this.#environment.heartbeatMs,
-        start: mode,
+        start,
         raftLogFormat: isOlder || this.#environment.isReticent(this.id) ? 1 : format,
         hasPeers: this.hasPeers,
         replicaOf: this.replica?.of,

@@ -33,6 +33,7 @@ import type { NodeOptions } from '../options.ts';
 import { PAGE_MEMORY_MIN } from '../threads/page-memory.ts';
 import type { OptionDeclaration } from './declaration.ts';
 import { LOG_OPTIONS } from './log-lines.ts';
+import { removedBootstrap } from './removed-bootstrap.ts';
 import {
   ADDRESS,
   ADDRESSES,
@@ -173,11 +174,11 @@ export const DECLARATIONS: {
     read: (input) => input.has('moved'),
   },
   start: {
-    rule: oneWord('auto', 'bootstrap', 'wait'),
+    rule: oneWord('auto', 'wait'),
     flags: {
       manual: {
         '--start MODE':
-          'how a node with an empty data directory starts; an alternative to --peers. "auto" (default): join a cluster if --join is given, otherwise create one. "wait": wait until a client adds the node; needs --id. "bootstrap": create a cluster. Use "bootstrap" for the first start only, because a node that has lost its disk can create a second cluster',
+          'how a node with an empty data directory starts; an alternative to --peers. "auto" (default): join a cluster if --join is given, otherwise create one. "wait": wait until a client adds the node; needs --id',
       },
     },
     read: startModeOf,
@@ -438,14 +439,14 @@ function rolesOf(input: CommandInput): NodeOptions['roles'] {
 /** Chooses how to start. With `--roles manual`, id 1 bootstraps and others wait, as in C (roles-and-app.md §13). */
 function startModeOf(input: CommandInput): NodeOptions['start'] {
   const id = input.parsed('id', parseId);
-  const mode = input.choice('start', ['auto', 'bootstrap', 'wait']);
+  if (input.text('start') === 'bootstrap') throw new UsageError(removedBootstrap(input.terms));
+  const mode = input.choice('start', ['auto', 'wait']);
   if (mode === 'wait' && id === undefined)
     throw new UsageError(
       `${input.terms.setting('--start', 'wait')} needs ${input.terms.setting('--id')}`,
     );
   if (mode !== undefined) return mode;
-  if (hasManualRoles(input) && id !== undefined) return id === 1n ? 'bootstrap' : 'wait';
-  return 'auto';
+  return hasManualRoles(input) && id !== undefined && id !== 1n ? 'wait' : 'auto';
 }
 
 function raftLogFormatOf(input: CommandInput): 1 | 2 | undefined {

@@ -46,7 +46,8 @@ async function openConfigured(environment: Environment): Promise<ProcessCluster>
     const replica = await startConfiguredNode(node, variables);
     return replica ? clusterOfMember(replica) : clusterOfClient(openConfiguredClient(settings));
   }
-  if ((node.peers ?? node.join) === undefined && node.start === 'auto') {
+  const isManual = node.start === 'wait' || (node.roles === 'manual' && node.id !== undefined);
+  if ((node.peers ?? node.join) === undefined && !isManual) {
     throw new QuorateError(
       'OPTIONS',
       `QUORATE_PEERS is not set, so each instance would have its own data. List the addresses of all nodes in it. If this is the only one, set QUORATE_PEERS=${node.address}`,

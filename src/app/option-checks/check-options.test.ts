@@ -56,7 +56,7 @@ describe('options from JavaScript', () => {
     [{ id: 0n }, 'id must be a bigint'],
     [{ address: undefined }, "address must be a string of the form 'HOST:PORT', not undefined"],
     [{ dir: '' }, 'dir must be a non-empty string'],
-    [{ start: 'Bootstrap' }, "start must be 'auto' or 'bootstrap' or 'wait'"],
+    [{ start: 'Wait' }, "start must be 'auto' or 'wait'"],
     [
       { electionTimeoutMs: '800' },
       'electionTimeoutMs must be a whole number, 1 or more, not "800"',

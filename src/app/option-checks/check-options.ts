@@ -17,6 +17,8 @@ import { checkReachable } from '../../host/index.ts';
 import type { HttpOptions } from '../../http/public.ts';
 import { hasReadableBackups } from '../node-options/declarations.ts';
 import { namingFor } from '../node-options/naming.ts';
+import { removedBootstrap } from '../node-options/removed-bootstrap.ts';
+import { isObject } from '../node-options/value-rules.ts';
 import type { AnyNodeOptions, BackupSchedule, StartOptions } from '../options.ts';
 import { checkOptionTypes } from './option-rules.ts';
 import { checkReplicaOptions } from './replica-rules.ts';
@@ -33,8 +35,11 @@ export function checkedOptions(
   given: AnyNodeOptions,
   configuredBy: ConfiguredBy = 'flags',
 ): StartOptions {
+  const naming = namingFor(configuredBy);
+  if (isObject(given) && Reflect.get(given, 'start') === 'bootstrap')
+    throw new QuorateError('OPTIONS', removedBootstrap(termsOf({ naming })));
   checkOptionTypes(given);
-  const options = withDefaults(given, namingFor(configuredBy));
+  const options = withDefaults(given, naming);
   const terms = termsOf(options);
   if (!(options.temporary || options.replica) || options.address !== ANY_PORT)
     checkReachable(options.address, 'address');

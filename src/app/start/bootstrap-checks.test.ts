@@ -1,37 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import type { NodeStatusReport } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { checkNotJoining, joinInstead, probeServer } from './bootstrap-checks.ts';
+import { checkNotJoining, probeServer } from './bootstrap-checks.ts';
 
-const founding = {
-  mode: 'bootstrap',
-  identity: { id: 7n, address: '127.0.0.1:9001' },
-  isNew: true,
-} as const;
 const [second, third] = ['127.0.0.1:9002', '127.0.0.1:9003'];
-
-describe('a node that is to bootstrap a cluster', () => {
-  test('founds it if nobody answers, or if nobody has a cluster', () => {
-    expect(joinInstead(founding, [])).toBe(founding);
-    const found = [
-      { address: second, state: 'silent' },
-      { address: third, state: 'alone' },
-    ] as const;
-    expect(joinInstead(founding, found)).toBe(founding);
-  });
-
-  test('joins an existing cluster, and says so', () => {
-    const found = [
-      { address: second, state: 'alone' },
-      { address: third, state: 'member' },
-    ] as const;
-    expect(joinInstead(founding, found)).toEqual({
-      ...founding,
-      mode: 'join',
-      reason: expect.stringMatching(/not bootstrapping a new cluster.*127\.0\.0\.1:9003/),
-    });
-  });
-});
 
 describe('a node with a cluster of its own that is to join others', () => {
   const lone = { directory: 'data/1', address: '127.0.0.1:9001', isIntended: false };

@@ -14,14 +14,10 @@ import { isPeer } from './peers.ts';
 import { isAlone, othersToJoin, type StartPlan } from './start-plan.ts';
 import { whyUnreachable } from './unreachable-servers.ts';
 
-/** How long a starting node keeps asking the servers of `join` whether they belong to a cluster. */
-interface ProbeTimeouts {
-  /** How long to keep asking a server of the option `join` if no process listens at its address. */
-  readonly silentMs: number;
-  /** How long to keep asking a server of the option `join` that listens but does not answer, as while it starts. */
-  startingMs(address: string): number;
-}
-
+/** How long to keep asking a server of `join` if no process listens at its address. It may be waiting for this node. */
+const SILENT_MS = 500;
+/** How long to keep asking a server that listens but does not answer, as while it starts or is busy. */
+const STARTING_MS = 3_000;
 const PROBE_MS = 500;
 const RETRY_MS = 100;
 
@@ -31,53 +27,30 @@ export interface ServerState {
   readonly state: 'member' | 'alone' | 'silent';
 }
 
-/** Asks the servers of `join` before a node bootstraps a cluster or continues alone. Throws ALREADY_BOOTSTRAPPED. */
+/**
+ * Asks the servers of `join` before a cluster's only member continues alone, since they may have a second cluster. Throws
+ * ALREADY_BOOTSTRAPPED.
+ */
 export async function checkWithOthers(
   plan: StartPlan,
   facts: DirectoryFacts,
   options: StartOptions,
   platform: NodePlatform,
-): Promise<StartPlan> {
+): Promise<void> {
   const others = othersToJoin(options);
-  if (others.length === 0) return plan;
+  if (others.length === 0 || plan.mode !== 'resume' || !isAlone(facts, plan.identity)) return;
   const { address } = plan.identity;
-  if (plan.mode === 'bootstrap') {
-    // Before founding a cluster, wait for other starting nodes, since one may have restored data. A node waits longer
-    // for addresses that sort before its own. So if two are told to bootstrap a cluster, one does and the other joins it.
-    const startingMs = (other: string): number =>
-      other.toLowerCase() < address.toLowerCase() ? 20_000 : 10_000;
-    const found = await probeServers(platform, others, { silentMs: 2_000, startingMs });
-    return joinInstead(plan, found);
-  }
-  if (plan.mode === 'resume' && isAlone(facts, plan.identity)) {
-    // This node is its cluster's only member, and checks that the others have no second cluster. It waits only briefly,
-    // since a starting node may be waiting for it, but long enough for a busy server to answer.
-    const timeouts = { silentMs: 500, startingMs: () => 3_000 };
-    // Peers cannot have created a cluster without this node, which is on their list.
-    const isIntended = facts.isRestored || options.start === 'bootstrap' || isPeer(options);
-    const found = await probeServers(platform, others, timeouts);
-    checkNotJoining({ directory: platform.disk.path, address, isIntended }, found, platform.terms);
-  }
-  return plan;
-}
-
-/**
- * Makes a node that was told to bootstrap a cluster join one instead, if another server already belongs to one. `--start
- * bootstrap` often stays in the configuration, and after the node's disk is wiped it would found a second, empty
- * cluster, which would answer clients as if their data had never existed.
- */
-export function joinInstead(plan: StartPlan, found: readonly ServerState[]): StartPlan {
-  const member = found.find(({ state }) => state === 'member');
-  if (member === undefined) return plan;
-  const reason = `not bootstrapping a new cluster: ${member.address} already belongs to a cluster, so this node joins that cluster instead`;
-  return { ...plan, mode: 'join', reason };
+  // Peers cannot have created a cluster without this node, which is on their list.
+  const isIntended = facts.isRestored || isPeer(options);
+  const found = await probeServers(platform, others);
+  checkNotJoining({ directory: platform.disk.path, address, isIntended }, found, platform.terms);
 }
 
 /** A node that has founded a cluster and is still its only member. */
 export interface LoneCluster {
   readonly directory: string;
   readonly address: string;
-  /** True if the cluster was founded on purpose: by a restore, with `peers` or with `start: 'bootstrap'`. */
+  /** True if the cluster was founded on purpose: by a restore, or with `peers`. */
   readonly isIntended: boolean;
 }
 
@@ -114,20 +87,18 @@ export function checkNotJoining(
 async function probeServers(
   { network, random }: NodePlatform,
   servers: readonly string[],
-  timeouts: ProbeTimeouts,
 ): Promise<readonly ServerState[]> {
   const client = createClient({ network, random, clock: systemClock, servers });
   const begin = systemClock.now();
   let isDecided = false;
   const probe = async (address: string): Promise<ServerState> => {
     for (;;) {
-      const leftMs = begin + timeouts.silentMs - systemClock.now();
       const [state, silence] = await Promise.all([
-        probeServer(client.cluster, address, Math.max(PROBE_MS, leftMs)),
+        probeServer(client.cluster, address, PROBE_MS),
         whyUnreachable(network, address),
       ]);
       isDecided ||= state === 'member';
-      const limitMs = silence === undefined ? timeouts.startingMs(address) : timeouts.silentMs;
+      const limitMs = silence === undefined ? STARTING_MS : SILENT_MS;
       const isLate = systemClock.now() + RETRY_MS >= begin + limitMs;
       if (state !== 'silent' || isDecided || isLate) return { address, state };
       await pause(systemClock, RETRY_MS);

@@ -41,7 +41,7 @@ const NO_ANSWER_OF_LEADER =
   'the request to join has timed out. Check that this host and the leader reach each other';
 const noClusterAdvice = (terms: Terms): string =>
   `no node that answers is a member of a cluster. To create a new cluster, start every node with ${terms.setting('--peers')} and the addresses of all nodes, ` +
-  `instead of ${terms.setting('--join')}. Alternatively, add ${terms.setting('--start', 'bootstrap')} on exactly one node, for its first start only. If the cluster already exists, start the members that still have their data directories`;
+  `instead of ${terms.setting('--join')}. If the cluster already exists, start the members that still have their data directories`;
 
 export interface Joining {
   /** Resolves to undefined when the node is a member, or to the reason why it will never be one. */

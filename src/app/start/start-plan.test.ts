@@ -99,9 +99,7 @@ test('a member can start with the same options again', async () => {
   const [address, second] = ['127.0.0.1:9001', '127.0.0.1:9002'];
   const expected = { mode: 'resume', identity: { id: 7n, address } };
   expect(await plan({ address, join: [second] })).toMatchObject(expected);
-  expect(await plan({ address, join: [second], start: 'bootstrap' }, alone)).toMatchObject(
-    expected,
-  );
+  expect(await plan({ address, join: [second] }, alone)).toMatchObject(expected);
 });
 
 test('only the founder of a cluster counts as alone, not a node that has only heard of the founding', () => {
@@ -114,21 +112,16 @@ test('until it has asked to be added, a node can start with other options', asyn
   const [address, second] = ['127.0.0.1:9001', '127.0.0.1:9002'];
   const empty = { ...facts, hasLog: false, hasEntries: false, members: [] };
   const waiting = { join: '', 'quorate-fresh': '' };
-  const founding = { address, join: [second], start: 'bootstrap' } as const;
   const identity = { id: 7n, address };
-  expect(await plan(founding, empty, waiting)).toEqual({
-    mode: 'bootstrap',
-    identity,
-    isNew: true,
-  });
   expect(await plan({ address, join: [second] }, empty, waiting)).toMatchObject({ mode: 'join' });
   expect(await plan({ address, id: 9n }, empty, waiting)).toMatchObject({
     mode: 'join',
     identity: { id: 9n, address },
   });
-  // A member with this id may be this very node, or somebody has spoken to it: it never founds.
+  // A member with this id may be this very node, or somebody has spoken to it: its identity stays.
+  const kept = { mode: 'join', identity, isNew: false };
   const asked = { ...waiting, join: 'add sent\n' };
-  expect(await plan(founding, empty, asked)).toMatchObject({ mode: 'join', identity });
+  expect(await plan({ address }, empty, asked)).toEqual(kept);
   const spoken = { ...empty, hasLog: true };
-  expect(await plan(founding, spoken, waiting)).toMatchObject({ mode: 'join', identity });
+  expect(await plan({ address }, spoken, waiting)).toEqual(kept);
 });

@@ -25,8 +25,8 @@ export interface StartPlan {
 
 /**
  * Decides how a node starts, from its options and its data directory. A directory with data is resumed or refused,
- * never started afresh. A new cluster is founded only on request, and only if the directory is empty or no other node
- * knows its node. A directory with a node id but no log has lost its data, perhaps with acknowledged entries, so that
+ * never started afresh. A new cluster is founded only in an empty directory, by a node that is given no other to
+ * join. A directory with a node id but no log has lost its data, perhaps with acknowledged entries, so that
  * id never votes again; with `join` the node returns under a new id (M15). Throws DIRECTORY_OF_ANOTHER_NODE if the
  * options name another id or address than the directory has, and DIRECTORY_UNUSABLE after an interrupted restore.
  */
@@ -47,11 +47,7 @@ export async function planStart(
     if (joining && !addSent) {
       // No other node knows this one yet, so its id and address may still be corrected.
       const identity = { id: options.id ?? known.id, address };
-      const isUntouched = !facts.hasLog;
-      if (isUntouched && options.start === 'bootstrap') {
-        return { mode: 'bootstrap', identity, isNew: true };
-      }
-      if (isUntouched || !sameAddress(known.address, options.address)) {
+      if (!facts.hasLog || !sameAddress(known.address, options.address)) {
         return { mode: 'join', identity, isNew: true };
       }
     }

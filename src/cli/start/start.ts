@@ -75,8 +75,7 @@ export const startCommand: Command = {
   ]),
   examples: [
     'quorate start',
-    'quorate start --dir data/1 --address 127.0.0.1:9001',
-    'quorate start --dir data/2 --address 127.0.0.1:9002 --join 127.0.0.1:9001',
+    'quorate start --dir data/1 --address 127.0.0.1:9001 --peers 127.0.0.1:9001,127.0.0.1:9002,127.0.0.1:9003',
     'quorate start --dir data --address n1:9001 --peers n1:9001,n2:9001,n3:9001 --cert c.pem --key k.pem',
     'quorate start --replica --join n1:9001,n2:9001,n3:9001 --cert c.pem --key k.pem',
   ],

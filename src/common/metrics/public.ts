@@ -172,6 +172,8 @@ export interface NodeProfile {
   readonly sharedSettings?: Readonly<Record<string, string>> | undefined;
   /** Numbers of voters and stand-bys that the node maintains as leader; missing if roles are assigned manually. */
   readonly wantedRoles?: { readonly voters: number; readonly standbys: number } | undefined;
+  /** True if the node, with an empty directory, would create a cluster without asking another node. */
+  readonly startsAlone?: boolean | undefined;
   /** URL of the node's dashboard, if it has one. */
   readonly dashboard?: string | undefined;
   /** Tells the node's data directory from others on its host, such as a copy. Older releases do not report it. */

@@ -12,8 +12,9 @@ export {
   type SnapshotThresholds,
   timersOf,
 } from './options.ts';
+export { askMembers } from './peers/ask-members.ts';
 export { checkNotCloned } from './peers/clone-check.ts';
-export { askStatus } from './peers/probe.ts';
+export { askStatus, introduction, type ProbeTarget, probePeer } from './peers/probe.ts';
 export {
   ApplicationReads,
   type ApplicationReadsOptions,

@@ -30,14 +30,14 @@ function newDirectory(): string {
 }
 
 /** Starts a node as a compose file does: all with the same list. */
-function start(dir: string, address: string, all: readonly string[], ...extra: string[]): Program {
+function start(dir: string, address: string, all: readonly string[]): Program {
   const place = ['--dir', dir, '--address', address];
-  return Program.quorate(['start', ...place, '--join', all.join(), ...extra]);
+  return Program.quorate(['start', ...place, '--join', all.join()]);
 }
 
-/** Starts all nodes of a list, each told to found the cluster. */
+/** Starts all nodes of a list, at the same moment and with that list as their peers. */
 async function bootstrapTogether(dirs: readonly string[], all: readonly string[]): Promise<void> {
-  const options = ['--join', all.join(), '--start', 'bootstrap'];
+  const options = ['--peers', all.join()];
   await quorateTogether(
     all.map((address, i) => ['start', '--dir', dirs[i], '--address', address, ...options]),
   );
@@ -93,7 +93,7 @@ describe('a restored node and two empty ones, all started with the same list', (
     expect(await valueAt(all[2])).toContain('4711');
   });
 
-  test('together, all with --start bootstrap', async () => {
+  test('together, all with --peers', async () => {
     const all = await threeAddresses();
     const dirs = [newDirectory(), await restored(all[1]), newDirectory()];
     await bootstrapTogether(dirs, all);
@@ -106,13 +106,11 @@ describe('a restored node and two empty ones, all started with the same list', (
     const { program: other } = await startProgram(newDirectory(), [], all[1]);
     const dir = await restored(all[0]);
     const before = readdirSync(dir);
-    for (const extra of [[], ['--start', 'bootstrap']]) {
-      const refused = await start(dir, all[0], all, ...extra).finish();
-      expect(refused.code).toBe(1);
-      expect(refused.stderr).toContain(
-        `${all[1]} belongs to a different cluster. Nothing was changed`,
-      );
-    }
+    const refused = await start(dir, all[0], all).finish();
+    expect(refused.code).toBe(1);
+    expect(refused.stderr).toContain(
+      `${all[1]} belongs to a different cluster. Nothing was changed`,
+    );
     expect(readdirSync(dir)).toEqual(before);
     // A busy node is asked again.
     other.signal('SIGSTOP');
@@ -124,7 +122,7 @@ describe('a restored node and two empty ones, all started with the same list', (
   });
 });
 
-test('empty nodes that are all told to found a cluster form a single one', async () => {
+test('empty nodes that start at the same moment form a single cluster', async () => {
   const all = await threeAddresses();
   await bootstrapTogether(all.map(newDirectory), all);
   await threeMembers(all[0]);

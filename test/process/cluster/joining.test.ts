@@ -138,11 +138,11 @@ describe('three nodes with the same list, as in a compose file', () => {
   const nodes: { readonly start: readonly string[]; program: Program }[] = [];
   let list = '';
 
-  const again = async (i: number, ...extra: string[]): Promise<Program> => {
+  const againWithPeers = async (i: number): Promise<Program> => {
     const node = nodes[i];
     if (node === undefined) throw new Error(`no node ${i}`);
     await node.program.stop();
-    node.program = Program.quorate([...node.start, ...extra]);
+    node.program = Program.quorate([...node.start, '--peers', list]);
     return node.program;
   };
 
@@ -152,28 +152,28 @@ describe('three nodes with the same list, as in a compose file', () => {
     list = addresses.join(',');
     for (const [i, address] of addresses.entries()) {
       const dir = join(root, `compose-${i}`);
-      const start = ['start', '--dir', dir, '--address', address, '--join', list];
-      nodes.push({ start, program: Program.quorate(start) });
+      const start = ['start', '--dir', dir, '--address', address];
+      nodes.push({ start, program: Program.quorate([...start, '--join', list]) });
     }
   });
 
-  test('the nodes say that one must found the cluster, and the others join when it does', async () => {
-    await Promise.all(nodes.map(({ program }) => program.says('--start bootstrap')));
-    await (await again(0, '--start', 'bootstrap')).says('serves');
+  test('with --join, the nodes say that they need --peers, and with that they create a cluster', async () => {
+    await Promise.all(nodes.map(({ program }) => program.says('start every node with --peers')));
+    await Promise.all(nodes.map((_, i) => againWithPeers(i)));
     await Promise.all(nodes.map(({ program }) => program.says('serves')));
     const rows = await listMembers(list);
     expect(rows.map(({ address }) => address).sort()).toEqual(list.split(',').sort());
   });
 
-  test('the founder joins the living cluster when its disk was wiped', async () => {
+  test('the first node joins the living cluster when its disk was wiped', async () => {
     await votersAmong(list, 3);
     const shell = await quorateInProcess(['shell', '-s', list, 'app', 'CREATE TABLE kept(x)']);
     expect(shell).toMatchObject({ code: 0 });
     await nodes[0]?.program.stop('SIGKILL');
     rmSync(join(root, 'compose-0'), { recursive: true });
-    const founder = await again(0, '--start', 'bootstrap');
+    const founder = await againWithPeers(0);
     await founder.says('serves');
-    expect(founder.stderr).toContain('not bootstrapping a new cluster');
+    expect(founder.stderr).not.toContain('bootstrapping a new cluster');
     expect(await listMembers(list)).toHaveLength(3);
     const first = list.split(',')[0] ?? '';
     const read = await quorateInProcess(['shell', '-s', first, 'app', 'SELECT count(*) FROM kept']);

@@ -93,7 +93,7 @@ describe('a member that lost its disk', () => {
     empty(node, (name) => name === 'info.yaml' || name === 'cluster.yaml');
     const before = await listMembers(first.address);
     const own = before.find(({ address }) => address === node.address)?.id ?? '';
-    for (const extra of [[], ['--start', 'bootstrap'], ['--id', own, '--roles', 'manual']]) {
+    for (const extra of [[], ['--id', own, '--roles', 'manual']]) {
       await restart(node, extra);
       await node.program.says('this node is quarantined');
       // Longer than an election timeout: it would have stood for election by now.

@@ -216,7 +216,7 @@ test('an embedded node rotates its credentials with a method, as a whole or not 
 
 test.each([
   [{ join: ['127.0.0.1:1'] }, 'replaces join'],
-  [{ start: 'bootstrap' }, 'replaces join'],
+  [{ start: 'wait' }, 'replaces join'],
   [{ id: 1n }, 'needs a new id'],
   [{ peers: ['127.0.0.1:1', '127.0.0.1:1'] }, 'lists 127.0.0.1:1 twice'],
   [{ encrypt: true }, 'needs encryptionKey'],

@@ -28,7 +28,7 @@ afterEach(async () => {
 });
 
 /**
- * Starts a cluster whose nodes all get the same list, and waits until its leader has given the roles. The last
+ * Starts a cluster one node after another, and waits until its leader has given the roles. The last
  * `processes` nodes are programs of their own, so that a test can kill them or read their output.
  */
 async function startCluster(
@@ -40,11 +40,11 @@ async function startCluster(
   const all = addresses.join(',');
   const programs = new Map<string, Program>();
   for (const [i, address] of addresses.entries()) {
-    const start = i === 0 ? 'bootstrap' : 'auto';
+    const peers = addresses.slice(0, i + 1);
     if (i < size - processes) {
-      await startInProcess(directoryOf(address), { address, join: addresses, start });
+      await startInProcess(directoryOf(address), { address, peers });
     } else {
-      const extra = ['--join', all, '--start', start];
+      const extra = ['--peers', peers.join()];
       programs.set(address, (await startProgram(directoryOf(address), extra, address)).program);
     }
   }
@@ -106,8 +106,8 @@ test('the only voter lost its disk and waits to join again: the stand-by says wh
 
   await programs.get(voter)?.stop('SIGKILL');
   rmSync(directoryOf(voter), { recursive: true });
-  const usual = ['--dir', directoryOf(voter), '--address', voter, '--join', all];
-  const wiped = Program.quorate(['start', ...usual, '--start', 'bootstrap']);
+  const usual = ['--dir', directoryOf(voter), '--address', voter, '--peers', all];
+  const wiped = Program.quorate(['start', ...usual]);
   await programs.get(standBy)?.says(`${voter} is missing: node`);
   expect(programs.get(standBy)?.stderr).toContain('quorate recover');
   const status = await quorateInProcess(['status', '-s', all]);

@@ -23,8 +23,8 @@ const addresses: string[] = [];
 const nodes: Program[] = [];
 let rows = 0;
 
-async function start(i: number, extra: readonly string[] = []): Promise<Program> {
-  const options = ['--join', addresses.join(','), ...extra];
+async function start(i: number): Promise<Program> {
+  const options = ['--join', addresses.join(',')];
   const { program } = await startProgram(dir(i), options, addresses[i]);
   nodes[i] = program;
   return program;
@@ -59,7 +59,7 @@ async function threeVoters(): Promise<void> {
 
 beforeAll(async () => {
   for (let i = 0; i < 3; i++) addresses.push(`127.0.0.1:${await freePort()}`);
-  await start(0, ['--start', 'bootstrap']);
+  nodes[0] = (await startProgram(dir(0), [], addresses[0])).program;
   await Promise.all([start(1), start(2)]);
   await threeVoters();
   await insert(50, addresses);

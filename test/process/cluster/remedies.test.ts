@@ -48,7 +48,7 @@ test('status and recover lead to the backups if they have more, and recover refu
   flags.push(...key);
   const survivor = (dir: string) =>
     startProgram(at(dir), [...flags, '--id', '2', '--start', 'wait'], address);
-  await startProgram(at('lost'), [...flags, '--start', 'bootstrap'], lost);
+  await startProgram(at('lost'), flags, lost);
   const { program } = await survivor('newer');
   await quorateInProcess(['cluster', 'add', '-s', lost, '2', address]);
   await quorateInProcess(['cluster', 'assign', '-s', lost, '2', 'voter']);

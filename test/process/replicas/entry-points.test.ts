@@ -109,7 +109,7 @@ describe('startNode', () => {
       [{ bind: member.address }, 'already listening'],
       [{ backup: { to: join(dir, 'backups'), everyMs: 60_000 } }, 'set that on the members'],
       [{ id: 5n }, 'does not support id'],
-      [{ start: 'bootstrap' }, 'does not support start'],
+      [{ start: 'wait' }, 'does not support start'],
       [{ moved: true }, 'does not support moved'],
       [{ roles: { voters: 3 } }, 'does not support roles'],
       [{ weight: 1 }, 'does not support weight'],

@@ -42,6 +42,7 @@ const PROFILE = objectOf({
   wantedRoles: optional(objectOf({ voters: count, standbys: count })),
   dashboard: optional(text()),
   directoryId: optional(text()),
+  startsAlone: optional(flag),
   freeBytes: optional(decimal),
   diskBytes: optional(decimal),
   residentBytes: optional(decimal),

@@ -70,6 +70,11 @@ export type IdentityAnswer =
     }
   | { readonly kind: 'c' | 'silent' | 'unreachable' };
 
+/** Returns a question that gives only the asker's address. Without an id, it changes no member's record of the asker (M19). */
+export function introduction(address: string): WhoRequest {
+  return { id: 0n, address, start: undefined };
+}
+
 /** Asks a node who it is, and leaves the connection open for the caller. Rejects if the node cannot be reached. */
 export async function greet(
   target: ProbeTarget,
