@@ -10,7 +10,7 @@ test('invalid migrations are refused with advice before any connection', () => {
     [{ migrations: promise }, 'schema.migrations is a promise: write await migrationsFromFolder'],
     [{ migrations: 'migrations' }, 'schema.migrations must be the result of defineMigrations'],
     [{ migrations: [promise] }, 'is a promise'],
-    [{ migration: [] }, 'schema.migrations must be'],
+    [{}, 'schema.migrations must be'],
     [{ migrations: null }, 'schema.migrations must be'],
   ];
   for (const [given, message] of wrong) {

@@ -76,33 +76,6 @@ test('readFrom must be an address or a known word', async () => {
   expect(cluster.b.statements).toEqual(['select 1']);
 });
 
-test('a misspelt option is reported once, wherever it is, and fails no call', async () => {
-  const told: string[] = [];
-  const cluster = new FakeCluster({}, { warn: ({ message }) => void told.push(message) });
-  const db = cluster.client.database('d', { timeout: 5 } as DatabaseOptions);
-  const misspelt = (name: string) => ({ [name]: 'local', timeoutMs: 5000 }) as CallOptions;
-  for (let i = 0; i < 2; i++) {
-    await cluster.clock.until(db.query('select 1', [], misspelt('consistancy')));
-    await cluster.clock.until(db.batch(['select 1'], 'read', misspelt('consistence')));
-    const transaction = await cluster.clock.until(db.transaction('write', misspelt('idle')));
-    await cluster.clock.until(transaction.execute('select 1', [], misspelt('timeoutMS')));
-    transaction.close();
-  }
-  const names = ['timeout', 'consistancy', 'consistence', 'idle', 'timeoutMS'];
-  expect(told).toEqual(names.map((name) => `the unknown option ${name} is ignored`));
-});
-
-test('valid option names cause no warning', async () => {
-  const told: string[] = [];
-  const cluster = new FakeCluster({}, { warn: ({ message }) => void told.push(message) });
-  const db = cluster.client.database('d', { consistency: 'linearizable', integers: 'auto' });
-  const { signal } = new AbortController();
-  const options = { signal, timeoutMs: 5000, idleMs: 100, retries: 1 };
-  (await cluster.clock.until(db.transaction('write', options))).close();
-  await cluster.clock.until((await cluster.clock.until(db.connection({ idleMs: 5 }))).close());
-  expect(told).toEqual([]);
-});
-
 test("servers may be the result of split(',') on a list written by hand", async () => {
   const cluster = new FakeCluster({}, { servers: 'a:1, b:1,'.split(',') });
   await cluster.clock.until(cluster.client.database('d').query('select 1'));

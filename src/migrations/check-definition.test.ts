@@ -37,7 +37,7 @@ test.each<[string, Call]>([
   ['hooks.before of m', [sqlMigration, 'm', 'select 1', { hooks: { before: 'select 1' } }]],
   ['stallMs of m', [sqlMigration, 'm', 'select 1', { stallMs: '30s' }]],
   ['soakMs of m', [sqlMigration, 'm', 'select 1', { soakMs: -5 }]],
-  ['run of m must be a function', [codeMigration, 'm', { revision: 1, up: run }]],
+  ['run of m must be a function', [codeMigration, 'm', { revision: 1 }]],
   ['idleMs of m', [codeMigration, 'm', { revision: 1, run, idleMs: -1 }]],
   ["once of m must be 'node' or 'cluster'", [nodeTask, 'm', { once: true, run }]],
   ['run of m must be a function', [nodeTask, 'm', run]],
@@ -65,7 +65,7 @@ test.each<[string, Call]>([
 });
 
 test.each<[Call]>([
-  [[sqlMigration, 'm', 'select 1', { checks: null, hooks: false, description: 'mine' }]],
+  [[sqlMigration, 'm', 'select 1', { checks: null, hooks: false }]],
   [[sqlMigration, 'm', 'select 1', { checks: { before: null, after: [{ sql: 'select 0' }] } }]],
   [[sqlMigration, 'm', 'select 1', { kind: 'contract', soakMs: 0.5, mayLoseRows: true }]],
   [[batchMigration, 'm', { ...BATCH, pauseMs: '100' }]],

@@ -1,4 +1,4 @@
-import { QuorateError } from '../common/base/index.ts';
+import { QuorateError, refuseUnknownOptions } from '../common/base/index.ts';
 import { REBUILT_SUFFIX } from '../common/migration-rules/index.ts';
 import {
   find,
@@ -12,7 +12,7 @@ import {
   wordsOf,
 } from '../common/sql/index.ts';
 import { checkArguments, checkedEntry } from './check-definition.ts';
-import type { SqlStep, StepOptions } from './steps.ts';
+import { type SqlStep, STEP_OPTIONS, type StepOptions } from './steps.ts';
 
 /** How to rebuild a table. */
 export interface RebuildOptions extends StepOptions {
@@ -31,6 +31,7 @@ export interface RebuildOptions extends StepOptions {
   readonly indexes?: readonly string[] | undefined;
 }
 
+const REBUILD_OPTIONS = ['table', 'create', 'copy', 'drops', 'indexes', ...STEP_OPTIONS];
 const CONSTRAINTS = ['constraint', 'primary', 'unique', 'check', 'foreign'];
 
 /**
@@ -43,6 +44,7 @@ const CONSTRAINTS = ['constraint', 'primary', 'unique', 'check', 'foreign'];
  */
 export function rebuildTable(name: string, options: RebuildOptions): SqlStep {
   checkArguments('rebuildTable', options, name);
+  refuseUnknownOptions('rebuildTable()', options, REBUILD_OPTIONS);
   const { table, create, copy = {}, drops = [], indexes = [], ...step } = options;
   const shape = shapeOf(name, table, create);
   for (const column of Object.keys(copy)) {

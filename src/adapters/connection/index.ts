@@ -7,6 +7,7 @@ export {
   mayWrite,
 } from './adapter-connection.ts';
 export { AdapterDatabase, countersLost, type Route } from './adapter-database.ts';
+export { checkAdapterOptions } from './adapter-options.ts';
 export type { AdapterTransaction } from './adapter-transaction.ts';
 export {
   boundArguments,

@@ -9,6 +9,7 @@ import {
   AdapterDatabase,
   asNumber,
   boundArguments,
+  checkAdapterOptions,
   executeScript,
   spreadParameters,
 } from '../connection/index.ts';
@@ -69,11 +70,9 @@ export interface QuorateConnectorConfig {
  * Connects db0, and with it Nitro and Nuxt, to a database. `dispose()` of db0 leaves the database open.
  * @example const db = createDatabase(quorateConnector({ database: node.database('app') }));
  */
-export function quorateConnector({
-  database,
-  settleOutcomes,
-  driverDefaults,
-}: QuorateConnectorConfig): QuorateConnector {
+export function quorateConnector(config: QuorateConnectorConfig): QuorateConnector {
+  checkAdapterOptions('quorateConnector()', config);
+  const { database, settleOutcomes, driverDefaults } = config;
   const statements = new AdapterDatabase(database, settleOutcomes);
   return {
     name: 'quorate',

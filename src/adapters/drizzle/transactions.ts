@@ -1,5 +1,6 @@
 import { watchMethod } from '../../client/index.ts';
 import { retryTransaction } from '../../client/public.ts';
+import { refuseUnknownOptions } from '../../common/base/index.ts';
 import type { NestingTransaction } from '../libsql/libsql-transaction.ts';
 import type { Client } from '../libsql/libsql-types.ts';
 import { correctRawRows, type QuerySession } from './raw-rows.ts';
@@ -30,6 +31,7 @@ export function adaptTransactions({ session }: DrizzleInternals, client: Client)
     client: { value: { transaction: () => client.transaction('concurrent') } },
   });
   session.transaction = (run, config) => {
+    refuseUnknownOptions('db.transaction()', config, ['behavior', 'mode', 'retries']);
     const on = config?.mode === 'concurrent' ? concurrentSession : session;
     const attempt = (): Promise<unknown> =>
       transaction.call(on, (tx) => runOrRollBack(tx, run), config);

@@ -16,6 +16,7 @@ import {
 import { watchMethod } from '../../client/index.ts';
 import type { Transaction, Transactional } from '../../client/public.ts';
 import { QuorateError } from '../../common/base/index.ts';
+import { checkAdapterOptions } from '../connection/index.ts';
 import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { QuorateDriver } from './driver.ts';
 import { KyselyConnection } from './kysely-connection.ts';
@@ -53,6 +54,7 @@ export class QuorateDialect implements Dialect {
   readonly #config: QuorateDialectConfig;
 
   constructor(config: QuorateDialectConfig) {
+    checkAdapterOptions('QuorateDialect', config, ['transaction']);
     this.#config = config;
   }
 

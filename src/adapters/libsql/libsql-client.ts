@@ -1,6 +1,7 @@
 import type { AnyDatabase, PlainRow } from '../../client/public.ts';
 import {
   AdapterDatabase,
+  checkAdapterOptions,
   executeScript,
   harmlessToRepeat,
   type Route,
@@ -66,6 +67,7 @@ export function openClient(
       'createClient takes { database }, not a URL: pass the result of node.database() or connect()',
     );
   }
+  checkAdapterOptions('createClient()', config, ['intMode']);
   const { database, intMode = 'number', driverDefaults = false } = config;
   if (!INT_MODES.includes(intMode)) {
     throw new TypeError(`intMode must be "number", "bigint" or "string", not "${intMode}"`);

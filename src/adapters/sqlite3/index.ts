@@ -2,9 +2,11 @@
  * The interface of the package `sqlite3`.
  * @module quorate/sqlite3
  */
+
 import { resolve } from 'node:path';
 import type { Transactional, TransactionOptions } from '../../client/public.ts';
 import { must, QuorateError, RESULT_CODES } from '../../common/base/index.ts';
+import { checkAdapterOptions } from '../connection/index.ts';
 import { openInMemory } from '../driver/index.ts';
 import { cachedOf } from './cached.ts';
 import { CallbackDatabase, OPEN_MODES } from './callback-database.ts';
@@ -41,12 +43,9 @@ export interface Sqlite3Config {
  * that database, and any other file is refused.
  * @example new Sequelize({ dialect: 'sqlite', storage: 'quorate', dialectModule: sqlite3({ database: db }) });
  */
-export function sqlite3({
-  database,
-  transaction,
-  settleOutcomes = true,
-  driverDefaults = false,
-}: Sqlite3Config): Sqlite3Module {
+export function sqlite3(config: Sqlite3Config): Sqlite3Module {
+  checkAdapterOptions('sqlite3()', config, ['transaction']);
+  const { database, transaction, settleOutcomes = true, driverDefaults = false } = config;
   let ownPath: string | undefined;
   class Database extends CallbackDatabase {
     constructor(filename: string, ...rest: unknown[]) {

@@ -9,6 +9,7 @@ import {
   TaskQueue,
 } from '../../common/base/index.ts';
 import { migrationsFromFolder } from '../files/migration-files.ts';
+import { folderOptionsOf } from './folder-options.ts';
 import { awaitsFirstMigration } from './migration-folder.ts';
 import type { OpenOptions } from './open-options.ts';
 import { log } from './process-cluster.ts';
@@ -76,7 +77,7 @@ export class DevelopmentMigrations {
       return;
     }
     const database = this.#database;
-    const migrations = await migrationsFromFolder(this.#folder, this.#options);
+    const migrations = await migrationsFromFolder(this.#folder, folderOptionsOf(this.#options));
     const content = migrations.program.digest + migrations.repeatable;
     if (content !== this.#declared) {
       // The handle stays the same, since modules that were not reloaded still have it.

@@ -20,6 +20,7 @@ import { modeOf } from '../variables/mode.ts';
 import { openCluster } from './choose-cluster.ts';
 import { replacingJobs } from './development-jobs.ts';
 import { DevelopmentMigrations } from './development-migrations.ts';
+import { folderOptionsOf } from './folder-options.ts';
 import { awaitsFirstMigration } from './migration-folder.ts';
 import { withMigrationNotice } from './migration-notice.ts';
 import type { ApplicationDatabase, OpenOptions } from './open-options.ts';
@@ -154,7 +155,7 @@ async function declaredMigrations(options: OpenOptions): Promise<Migrations | un
   if (folder === undefined) return undefined;
   if (modeOf(process.env) === 'development' && (await awaitsFirstMigration(folder)))
     return undefined;
-  return await migrationsFromFolder(folder, options);
+  return await migrationsFromFolder(folder, folderOptionsOf(options));
 }
 
 /**

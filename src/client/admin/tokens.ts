@@ -6,6 +6,7 @@ import {
   logIndex,
   QuorateError,
   type Random,
+  refuseUnknownOptions,
   withoutSecrets,
 } from '../../common/base/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
@@ -128,7 +129,9 @@ export function clusterTokens(random: Random, open: () => Database, cluster: Clu
     return (await cluster.databases(pattern, call)).length > 0;
   };
   return {
-    async add(name, { databases, readOnly = false }, call) {
+    async add(name, options, call) {
+      refuseUnknownOptions('tokens.add()', options, ['databases', 'readOnly']);
+      const { databases, readOnly = false } = options;
       if (typeof name !== 'string' || !NAME.test(name)) {
         throw invalidArgument('a token name must have 1 to 100 printable characters');
       }

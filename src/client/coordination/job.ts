@@ -5,6 +5,7 @@ import {
   messageOf,
   onAbort,
   QuorateError,
+  refuseUnknownOptions,
 } from '../../common/base/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import { Call } from '../call.ts';
@@ -28,6 +29,8 @@ const RUNS_KEPT = 1_000;
 const GAP = 1_000;
 /** How long `close` waits for a running job to finish, in ms. */
 const CLOSE_MS = 15_000;
+
+const JOB_OPTIONS = ['every', 'at', 'timeZone', 'runImmediately', 'onError', 'signal'];
 
 const TABLES = [
   `create table if not exists __quorate_job (
@@ -81,6 +84,7 @@ export class ScheduledJob implements Job {
     if (typeof run !== 'function')
       throw invalidArgument('once(name, options, run) needs a function as its third argument');
     checkOption('the options of once()', options, AN_OBJECT);
+    refuseUnknownOptions('once()', options, JOB_OPTIONS);
     this.#database = database;
     this.#name = name;
     this.#schedule = scheduleOf(options);

@@ -5,6 +5,7 @@ import {
   onAbort,
   pause,
   QuorateError,
+  refuseUnknownOptions,
   type Timer,
 } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
@@ -38,7 +39,9 @@ export class Locks extends Leases {
       throw invalidArgument(text);
     }
     checkOption('the options of lock()', options, AN_OBJECT);
-    const { timeoutMs, signal, who, pauseMinMs } = options;
+    const { who, pauseMinMs, ...given } = options;
+    refuseUnknownOptions('lock()', given, ['timeoutMs', 'signal']);
+    const { timeoutMs, signal } = given;
     const isOurs = (): boolean => [...this.#held.keys()].some((held) => held.name === name);
     const token = await this.take(name, { timeoutMs, signal, who, pauseMinMs, isOurs });
     const lock = new HeldLock(this, name, token);

@@ -1,4 +1,4 @@
-import { logIndex, onAbort, QuorateError } from '../../common/base/index.ts';
+import { logIndex, onAbort, QuorateError, refuseUnknownOptions } from '../../common/base/index.ts';
 import { hasCode, invalidArgument } from '../call-errors.ts';
 import { isRow, rowsAs } from '../rows/results.ts';
 import type {
@@ -39,7 +39,7 @@ interface LiveOptions<R> extends CallOptions, Pick<ChangesOptions, 'tables'> {
 /** Checks what the two forms of `changes()` have in common. Throws INVALID_ARGUMENT. */
 export function checkChangesOptions(
   options: ChangesOptions,
-  { context }: CoordinationDatabase,
+  _database: CoordinationDatabase,
 ): void {
   if (typeof options !== 'object' || options === null || Array.isArray(options)) {
     throw invalidArgument("changes() takes an object, such as { tables: ['item'] }");
@@ -48,10 +48,7 @@ export function checkChangesOptions(
   if (signal !== undefined && typeof Object(signal).addEventListener !== 'function') {
     throw invalidArgument('signal: expected an AbortSignal');
   }
-  for (const name of Object.keys(options).filter((each) => !CHANGES_OPTIONS.includes(each))) {
-    const text = `changes() ignores the unknown option ${name}; the valid options are ${CHANGES_OPTIONS.join(', ')}`;
-    context.warn?.(invalidArgument(text));
-  }
+  refuseUnknownOptions('changes()', options, CHANGES_OPTIONS);
 }
 
 /** Reports table changes to the listeners of one database handle. */

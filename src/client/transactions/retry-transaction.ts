@@ -1,4 +1,8 @@
-import { quorateErrorOf, setQuorateErrorOf } from '../../common/base/index.ts';
+import {
+  quorateErrorOf,
+  refuseUnknownOptions,
+  setQuorateErrorOf,
+} from '../../common/base/index.ts';
 import { invalidArgument, withOutcome } from '../call-errors.ts';
 import { checkOptions } from '../options.ts';
 import { Attempt, type AttemptKind, mayRerunTransaction, withRetries } from './attempts.ts';
@@ -30,6 +34,7 @@ export async function retryTransaction<T>(
       'retryTransaction takes a function and an object, as in retryTransaction(() => knex.transaction(work), { retries: 3 })',
     );
   }
+  refuseUnknownOptions('retryTransaction()', options, ['retries']);
   const { retries = 3 } = options;
   checkOptions({ retries });
   let latest: Attempt | undefined;

@@ -1,6 +1,6 @@
 import { type SchemaEvent, schemaAccess } from '../../client/index.ts';
 import type { AnyDatabase } from '../../client/public.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, refuseUnknownOptions } from '../../common/base/index.ts';
 import { OPERATOR } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { acceptPastOrder } from '../past-order.ts';
@@ -53,8 +53,17 @@ export interface Adoption {
 export async function adoptHistory(
   database: AnyDatabase,
   migrations: Migrations,
-  { from = 'auto', table, at, by = 'adoption', reason = '', dryRun = false }: AdoptOptions = {},
+  options: AdoptOptions = {},
 ): Promise<Adoption> {
+  refuseUnknownOptions('adoptHistory()', options, [
+    'from',
+    'table',
+    'at',
+    'by',
+    'reason',
+    'dryRun',
+  ]);
+  const { from = 'auto', table, at, by = 'adoption', reason = '', dryRun = false } = options;
   // Connect as an operator's tool, because the instance's own requests are refused until its migrations are applied.
   const observer = schemaAccess(database).observer();
   schemaAccess(observer).declare(OPERATOR);

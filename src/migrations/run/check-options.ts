@@ -6,7 +6,7 @@ import {
   type OptionRule,
   type OptionRules,
   oneWord,
-  QuorateError,
+  refuseUnknownOptions,
 } from '../../common/base/index.ts';
 
 function object<T>(rules: OptionRules<T>): OptionRule {
@@ -48,18 +48,14 @@ const OPTIONS: OptionRules<SchemaOptions> = {
 };
 
 /**
- * Throws INVALID_ARGUMENT for invalid option values, which plain JavaScript callers can pass and which could make the
- * instance wait forever. Calls `warn` for unknown option names, which have no effect.
+ * Throws INVALID_ARGUMENT for unknown options and invalid values, which plain JavaScript callers can pass and which could
+ * make the instance wait forever.
  */
-export function checkSchemaOptions(
-  options: SchemaOptions,
-  warn: (error: QuorateError) => void,
-): void {
+export function checkSchemaOptions(options: SchemaOptions): void {
   const check = (place: string, rules: Record<string, OptionRule>, given: object = {}): void => {
+    refuseUnknownOptions(place, given, Object.keys(rules));
     for (const [name, value] of Object.entries(given)) {
-      if (!Object.hasOwn(rules, name)) {
-        warn(new QuorateError('INVALID_ARGUMENT', `there is no option ${place}.${name}`));
-      } else if (value !== undefined) checkOption(`${place}.${name}`, value, rules[name]);
+      if (value !== undefined) checkOption(`${place}.${name}`, value, rules[name]);
     }
   };
   check('schema', OPTIONS, options);

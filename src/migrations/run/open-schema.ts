@@ -43,7 +43,7 @@ export function openSchema(
   platform: SchemaPlatform,
 ): RunningSchema {
   const { clock, random, sink, log = silent, warn = () => undefined } = platform;
-  checkSchemaOptions(options, warn);
+  checkSchemaOptions(options);
   const { mode = 'coordinate', release = '', onEvent, databases } = options;
   const boot = `${clock.wallMs().toString(36)}-${Math.floor(random.float() * 2 ** 32).toString(36)}`;
   const migrations = [options.migrations].flat().map(defined);

@@ -12,7 +12,7 @@ export interface SchemaPlatform {
   readonly random: Random;
   /** Receives the events of all databases, for tracing. */
   readonly sink?: ((database: string, event: SchemaEvent) => void) | undefined;
-  /** Called for unknown option names, and once for each distinct error that an event listener throws. */
+  /** Called once for each distinct error that an event listener throws. */
   readonly warn?: ((error: QuorateError) => void) | undefined;
   /** Is told why the application has to wait for a migration, and why one has failed. */
   readonly log?: Logger | undefined;

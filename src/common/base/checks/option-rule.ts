@@ -30,6 +30,24 @@ export function checkOption(
   throw new QuorateError('INVALID_ARGUMENT', `${name} must be ${form}, not ${show(value)}`);
 }
 
+/**
+ * Throws INVALID_ARGUMENT if `options` has a property that is not among `names`, since a misspelt option would silently
+ * have no effect. `owner` says what takes the options, such as 'lock()'.
+ */
+export function refuseUnknownOptions(
+  owner: string,
+  options: object | undefined,
+  names: readonly string[],
+): void {
+  const unknown = Object.keys(options ?? {}).find((name) => !names.includes(name));
+  if (unknown !== undefined) throw unknownOption(owner, unknown, names);
+}
+
+export function unknownOption(owner: string, name: string, names: readonly string[]): QuorateError {
+  const text = `${owner} has no option ${name}; the valid options are ${names.join(', ')}`;
+  return new QuorateError('INVALID_ARGUMENT', text);
+}
+
 export function shownValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value);
   if (Array.isArray(value)) return `[${value.map(shownValue).join(', ')}]`;

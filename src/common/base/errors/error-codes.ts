@@ -106,8 +106,7 @@ export type KnownErrorCode =
   | 'PARAMETERS'
   // Synonym of `PARAMETERS`, reported by the server when a script is sent with named parameters.
   | 'BAD_PARAMETERS'
-  // An argument has the wrong type or form, or an option does not exist. An unknown option is an error in `startNode`,
-  // and only a warning elsewhere.
+  // An argument has the wrong type or form, or an option does not exist.
   | 'INVALID_ARGUMENT'
   // An integer parameter does not fit into 64 bits. Store it as a string or a blob.
   | 'VALUE_OUT_OF_RANGE'
