@@ -1,7 +1,7 @@
 import { type Args, ExactValues, withContext } from '../../client/index.ts';
 import { isPlainObject, QuorateError, type Value } from '../../common/base/index.ts';
 import { processTimeZone } from '../../common/platform/index.ts';
-import { parameterNames, placeholdersOf } from '../../common/sql/index.ts';
+import { parameterNames, placeholdersOf, refuseDollarsOutOfOrder } from '../../common/sql/index.ts';
 import { type Parameters, toArguments } from './values.ts';
 
 /* Parameters as `better-sqlite3` and libSQL take and bind them. */
@@ -16,7 +16,7 @@ export function boundArguments(sql: string, values: Parameters, driverDefaults =
 }
 
 /**
- * Lets an array fill `$2, $1` from left to right, as in SQLite's drivers. The client refuses that unless the arguments
+ * Lets an array fill `$2, $1` from left to right, as in libSQL and `sqlite3`, or after names were resolved. The client refuses that unless the arguments
  * have a context. Other statements get none, because they are faster without.
  */
 export function inOrderOfAppearance<T extends object>(sql: string, args: T): T {
@@ -31,12 +31,16 @@ export function inOwnTimeZone<T extends object>(carrier: T): T {
 
 /**
  * Returns the values for arguments that a library passes on as `statement.all(...args)`: values and arrays of values fill
- * the parameters without a name, and one plain object all others. Throws PARAMETERS if it lacks a name.
+ * the parameters without a name, and one plain object all others. Throws PARAMETERS if it lacks a name, or if an array
+ * would fill `$2, $1` from left to right.
  */
 export function spreadParameters(sql: string, args: readonly unknown[]): unknown[] {
   const named = args.find(isPlainObject);
   const unnamed = (named === undefined ? args : args.filter((arg) => arg !== named)).flat();
-  if (named === undefined) return unnamed;
+  if (named === undefined) {
+    refuseDollarsOutOfOrder(sql, unnamed);
+    return unnamed;
+  }
   const values = parameterNames(sql).map((name, at) => {
     if (name === undefined && unnamed.length > 0) return unnamed.shift();
     const key = name && [name.slice(1), name].find((each) => Object.hasOwn(named, each));

@@ -90,9 +90,9 @@ test('raw queries keep a column whose name is length or a number', async () => {
   expect(await db.transaction((tx) => tx.all(query))).toEqual([row]);
 });
 
-longTest('strictDates refuses each Date that no column has converted', async () => {
-  const lenient = await filled('dates');
-  const db = drizzle({ database: lenient.$client, strictDates: true });
+longTest('each Date that no column has converted is refused', async () => {
+  const db = await filled('dates');
+  const lenient = drizzle({ database: db.$client, strictDates: false });
   const event = sqliteTable('event', { at: integer({ mode: 'timestamp' }) });
   const at = new Date(5_000);
   await db.run('create table event (at integer)');
@@ -108,8 +108,8 @@ longTest('strictDates refuses each Date that no column has converted', async () 
   expect(await lenient.get(sql`select ${at} as ms`)).toEqual({ ms: 5_000 });
 });
 
-test('strictDates also keeps a bare Date out of a live query', async () => {
-  const db = drizzle({ database: (await filled('live-dates')).$client, strictDates: true });
+test('a bare Date is also kept out of a live query from toSQL', async () => {
+  const db = await filled('live-dates');
   const event = sqliteTable('event', { at: integer({ mode: 'timestamp' }) });
   const at = new Date(5_000);
   await db.run('create table event (at integer)');
@@ -121,14 +121,14 @@ test('strictDates also keeps a bare Date out of a live query', async () => {
   };
   expect(await firstResult(eq(event.at, at))).toEqual([{ at: 5 }]);
   expect(await firstResult(sql`at = ${sql.param(at, event.at)}`)).toEqual([{ at: 5 }]);
-  await expect(firstResult(sql`at = ${at}`)).rejects.toThrow('DateWithoutColumn');
+  await expect(firstResult(sql`at = ${at}`)).rejects.toThrow('sql.param(date, column)');
 });
 
 test.each([false, true])(
   'a live query compares a bare Date with milliseconds or ISO strings, with driverDefaults: %s',
   async (driverDefaults) => {
     const { $client: database } = await filled(`live-values-${driverDefaults}`);
-    const db = drizzle({ database, driverDefaults });
+    const db = drizzle({ database, driverDefaults, strictDates: false });
     const event = sqliteTable('event', { ms: integer({ mode: 'timestamp_ms' }), iso: text() });
     const [early, at, late] = [1_000, 5_000, 9_000].map((ms) => new Date(ms));
     await db.run('create table event (ms integer, iso text)');

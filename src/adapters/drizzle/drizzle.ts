@@ -2,8 +2,8 @@ import type { DrizzleConfig } from 'drizzle-orm';
 import type { BatchItem, BatchResponse } from 'drizzle-orm/batch';
 import * as driver from 'drizzle-orm/libsql/driver-core';
 import type { SQLiteTransactionConfig } from 'drizzle-orm/sqlite-core';
-import { hasSafeDefaults } from '../../client/index.ts';
 import type { AnyDatabase, CallOptions, ChangesOptions } from '../../client/public.ts';
+import { checkAdapterOptions } from '../connection/index.ts';
 import type { Client } from '../libsql/index.ts';
 import { openClient } from '../libsql/libsql-client.ts';
 import { liveQueries } from './live.ts';
@@ -28,7 +28,7 @@ export interface Config<T extends Tables = Record<string, never>> extends Drizzl
   /**
    * Whether a `Date` is refused unless a column says how to store it, as with `better-sqlite3`. If false, a `Date`
    * in a `sql` template is sent as milliseconds, as with libSQL, which suits only columns of the mode `timestamp_ms`.
-   * Default: true for a database from `openDatabase` without `driverDefaults`, otherwise false.
+   * Default true, but false with `driverDefaults`.
    */
   readonly strictDates?: boolean | undefined;
 }
@@ -101,7 +101,7 @@ export function drizzle<T extends Tables = Record<string, never>>({
   database,
   settleOutcomes,
   driverDefaults,
-  strictDates = hasSafeDefaults(database) && driverDefaults !== true,
+  strictDates = driverDefaults !== true,
   ...config
 }: Config<T>): QuorateDrizzle<T> {
   const checkArguments = strictDates ? refuseDates : undefined;
@@ -109,7 +109,14 @@ export function drizzle<T extends Tables = Record<string, never>>({
     { database, settleOutcomes, driverDefaults },
     { reportsFailedRollback: true, checkArguments },
   );
-  const db = construct<T>(client, config);
+  // Each version of Drizzle has options of its own, which are those that it reads. Version 1.0 has dropped `schema`.
+  const known = new Set(['strictDates', 'schema']);
+  const read = (given: DrizzleConfig<T>, name: string): unknown => {
+    known.add(name);
+    return Reflect.get(given, name);
+  };
+  const db = construct<T>(client, new Proxy(config, { get: read }));
+  checkAdapterOptions('drizzle()', { database, ...config }, [...known]);
   adaptDates(db.dialect, strictDates);
   correctRawRows(db.session);
   correctBatches(db.session);

@@ -33,7 +33,7 @@ afterAll(async () => {
 const VALUES = [2, 2.5, 7n, true, null, 'é', new Date(5), Buffer.from('a'), new ArrayBuffer(2)];
 
 test.for([
-  ['in the process', { database: local }],
+  ['in the process', { database: local, strictDates: false }],
   ['through a client, with driverDefaults', { database: remote, driverDefaults: true }],
 ] as const)('a live query equals the awaited query %s', async ([, config]) => {
   const db = drizzle({ ...config, schema });
@@ -90,7 +90,7 @@ test('a waiting query ends quietly by return(), and with an error by its signal'
 });
 
 test('writes are refused, and so is what the awaited query refuses', async () => {
-  const db = drizzle({ database: local, strictDates: true });
+  const db = drizzle({ database: local });
   const selecting = (value: unknown) => db.live(db.all(sql`select ${value}`));
   expect(() => db.live(db.insert(tag).values({}).returning())).toThrow('a query that reads');
   expect(() => db.live([] as never)).toThrow('has not been awaited');

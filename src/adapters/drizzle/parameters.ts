@@ -1,6 +1,6 @@
 // Drizzle converts each `Date` whose column it knows, so one that is left among the parameters has no known format.
 import { Column, is, isSQLWrapper, type SQL, StringChunk, Subquery } from 'drizzle-orm';
-import { isDate } from '../../common/base/index.ts';
+import { isDate, RefusedValue } from '../../common/base/index.ts';
 import { foldCase } from '../../common/sql/index.ts';
 
 /** The internal of Drizzle that builds every query's SQL and parameters. Each database has its own. */
@@ -8,8 +8,8 @@ export interface Dialect {
   sqlToQuery(source: SQL, ...rest: unknown[]): { params: readonly unknown[] };
 }
 
-/** A parameter that no call accepts. */
-class DateWithoutColumn {}
+const DATE_WITHOUT_COLUMN =
+  'a Date in a sql template or a placeholder has no column that says how to store it: write sql.param(date, column), or sql.param(placeholder, column)';
 
 const COMPARISONS: ReadonlySet<string> = new Set(
   '<,<=,>,>=,=,==,!=,<>,between,not between'.split(','),
@@ -20,10 +20,10 @@ const COMPARISONS: ReadonlySet<string> = new Set(
  * Quorate's client binds it as a string, and live queries of TEXT columns rely on that. So dates become milliseconds
  * only in a query that compares one with an integer column, for which a string cannot be right.
  */
-export function adaptDates(dialect: Dialect, strictDates = false): void {
+export function adaptDates(dialect: Dialect, strictDates: boolean): void {
   const converted = (value: unknown): unknown => {
     if (!isDate(value)) return value;
-    return strictDates ? new DateWithoutColumn() : value.getTime();
+    return strictDates ? new RefusedValue(DATE_WITHOUT_COLUMN) : value.getTime();
   };
   const sqlToQuery = dialect.sqlToQuery.bind(dialect);
   dialect.sqlToQuery = (source, ...rest) => {
@@ -60,8 +60,6 @@ function chunksOf(part: unknown): readonly unknown[] {
 
 /** A placeholder gets its value after the query was built, so that value is not marked. */
 export function refuseDates(args: object): void {
-  if (!Object.values(args).some((arg) => arg instanceof DateWithoutColumn || isDate(arg))) return;
-  throw new TypeError(
-    'a Date in a sql template or a placeholder has no column that says how to store it: write sql.param(date, column), or sql.param(placeholder, column)',
-  );
+  if (!Object.values(args).some((arg) => arg instanceof RefusedValue || isDate(arg))) return;
+  throw new TypeError(DATE_WITHOUT_COLUMN);
 }

@@ -2,6 +2,7 @@ import type { CompiledQuery, DatabaseConnection, QueryResult } from 'kysely';
 import * as kysely from 'kysely';
 import { pause, QuorateError } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
+import { refuseDollarsOutOfOrder } from '../../common/sql/index.ts';
 import { AdapterConnection } from '../connection/index.ts';
 import { exactNames } from './exact-names.ts';
 
@@ -80,7 +81,8 @@ export class KyselyConnection extends AdapterConnection implements DatabaseConne
     }
   }
 
-  #admit({ sql, queryId }: CompiledQuery): void {
+  #admit({ sql, parameters, queryId }: CompiledQuery): void {
+    refuseDollarsOutOfOrder(sql, parameters);
     this.#servesOtherKysely ||= queryId?.constructor !== OWN_QUERY_ID;
     if (this.#isRollingBack && sql !== 'rollback')
       throw new QuorateError('TX_CLOSED', 'the query was sent after its transaction had failed');

@@ -1,11 +1,15 @@
 import { abortCallback } from '../../client/index.ts';
 import type { InValue, ResultSet, Transactional } from '../../client/public.ts';
-import { PARAMETERS_MAX, quoteIdentifier } from '../../common/sql/index.ts';
+import {
+  PARAMETERS_MAX,
+  quoteIdentifier,
+  refuseDollarsOutOfOrder,
+} from '../../common/sql/index.ts';
 import {
   AdapterDatabase,
   type AdapterTransaction,
+  checkAdapterOptions,
   executeScript,
-  inOrderOfAppearance,
 } from '../connection/index.ts';
 import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { DriverAdapterError, prismaError } from './prisma-errors.ts';
@@ -57,6 +61,7 @@ export class PrismaQuorate implements AdapterInfo {
   readonly #options: PrismaQuorateOptions;
 
   constructor(options: PrismaQuorateOptions) {
+    checkAdapterOptions('PrismaQuorate', options, ['transaction', 'timestampFormat']);
     this.#options = options;
   }
 
@@ -83,8 +88,9 @@ function queryable(
   const options = { rows: 'indexed', integers: driverDefaults ? 'bigint' : undefined } as const;
   const execute = (query: SqlQuery): Promise<ResultSet> =>
     mapped(inTransaction, () => {
+      refuseDollarsOutOfOrder(query.sql, query.args);
       const args = toArguments(query, dates, driverDefaults) as InValue[];
-      return executor.execute(query.sql, inOrderOfAppearance(query.sql, args), options);
+      return executor.execute(query.sql, args, options);
     });
   return {
     ...INFO,

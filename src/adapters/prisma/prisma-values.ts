@@ -76,6 +76,9 @@ function toPrisma(stored: Value, type: ColumnType): unknown {
     if (typeof value === 'string' && SQL_TIMESTAMP.test(value))
       return `${value.replace(' ', 'T')}Z`;
   }
+  // SQLite keeps a fraction even in an integer column, and Prisma cannot make a BigInt of one.
+  const isInteger = type === COLUMN_TYPES.int32 || type === COLUMN_TYPES.int64;
+  if (isInteger && typeof value === 'number') return Math.trunc(value);
   // Prisma expects large integers as strings.
   return typeof value === 'bigint' ? String(value) : value;
 }

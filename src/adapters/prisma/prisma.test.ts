@@ -40,6 +40,14 @@ test('quorateErrorOf finds the outcome in what Prisma passes on', () => {
   expect(quorateErrorOf({ meta: { driverAdapterError: prismaError(lost, true) } })).toBe(lost);
 });
 
+test("a fraction in an integer column is cut off, as by Prisma's own adapter", async () => {
+  const adapter = await open();
+  await adapter.executeScript(`create table Item (cents bigint, stock integer, weight real);
+    insert into Item values (11.5, -2.5, 0.5)`);
+  const { rows } = await adapter.queryRaw(query('select * from Item'));
+  expect(rows).toEqual([[11, -2, 0.5]]);
+});
+
 test('values have the types that Prisma expects', async () => {
   const adapter = await open();
   await adapter.executeScript(

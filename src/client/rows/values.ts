@@ -5,15 +5,16 @@ import {
   isInt64,
   isPlainObject,
   QuorateError,
+  RefusedValue,
   SQLITE,
   shareClass,
   type Value,
 } from '../../common/base/index.ts';
 import {
-  dollarNumber,
   firstKeyword,
   firstPlaceholder,
   placeholdersOf,
+  refuseDollarsOutOfOrder,
   timestamp,
 } from '../../common/sql/index.ts';
 import { requireStack } from '../../common/wasm/index.ts';
@@ -60,6 +61,7 @@ export function toValue(value: unknown, parameter: number | string, dates?: Date
           throw refused(parameter, 'is an invalid Date; pass a valid Date or null');
         return dates === 'sqlite' ? exactTimestamp(value) : value.toISOString();
       }
+      if (value instanceof RefusedValue) throw invalidArgument(value.reason);
       break;
   }
   throw refused(
@@ -153,7 +155,10 @@ export function toStatement(
   const placeholders = placeholdersOf(text);
   const isShort = parameters.kind === 'named' || parameters.values.length < placeholders.count;
   if (isShort) refuseMissing(text, parameters, placeholders.names);
-  if (placeholders.hasDollarsOutOfOrder) refuseAmbiguous(text, parameters, placeholders.names);
+  // Only the parameters of an adapter have a context, and an adapter decides for itself.
+  const isOwnArray = parameters.kind === 'positional' && parameters.context === undefined;
+  if (placeholders.hasDollarsOutOfOrder && isOwnArray)
+    refuseDollarsOutOfOrder(text, parameters.values);
   return { sql: text, parameters };
 }
 
@@ -207,22 +212,6 @@ function refuseMissing(
     const message = `parameter ${parameter} has no value; pass null for an SQL NULL`;
     throw new QuorateError('PARAMETERS', message, { rawCode: SQLITE.RANGE });
   }
-}
-
-/** Throws if a `$N` would get another value than the array's Nth. */
-function refuseAmbiguous(
-  sql: string,
-  { kind, values, context }: ExtensionParameters,
-  names: ReadonlyMap<number, string>,
-): void {
-  // Only the parameters of a driver have a context, and a driver binds as its original does.
-  if (kind === 'named' || context !== undefined || firstKeyword(sql) === 'EXPLAIN') return;
-  const getsOwnValue = ([position, name]: [number, string]): boolean =>
-    values[position - 1] === values[(dollarNumber(name) ?? position) - 1];
-  if ([...names].every(getsOwnValue)) return;
-  const message =
-    'the $N placeholders are out of order, and SQLite would bind the array in the order in which they appear, whatever their numbers. If the first value is meant for $1, write ?N instead, as in ?2 and ?1. If the array is already in the order of appearance, renumber the placeholders in that order';
-  throw new QuorateError('PARAMETERS', message, { rawCode: SQLITE.RANGE });
 }
 
 /** Whether `given` has a value for a placeholder. If SQL has both `:a` and `@a`, the key `a` binds only the first. */

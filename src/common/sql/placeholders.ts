@@ -1,5 +1,6 @@
-import { TextCache } from '../base/index.ts';
+import { QuorateError, SQLITE, TextCache } from '../base/index.ts';
 import { CLOSING, closingEnd } from './closing.ts';
+import { firstKeyword } from './statements.ts';
 import { IN_WORD, PARAMETER } from './tokenizer.ts';
 
 /* Facts that a client needs about a statement's text before sending it. */
@@ -78,7 +79,7 @@ function areOutOfOrder(names: Iterable<string>): boolean {
 }
 
 /** Returns 2 for the placeholder `$2`, and undefined for one that is not in PostgreSQL's style. */
-export function dollarNumber(name: string): number | undefined {
+function dollarNumber(name: string): number | undefined {
   const digits = DOLLAR_NUMBER.exec(name)?.[1];
   return digits === undefined ? undefined : Number(digits);
 }
@@ -112,4 +113,17 @@ function* placeholdersIn(sql: string): Generator<string, undefined, undefined> {
       at = start + placeholder.length;
     }
   }
+}
+
+/** Throws PARAMETERS if SQLite would give a `$N` another value than the Nth of the array. */
+export function refuseDollarsOutOfOrder(sql: string, values: readonly unknown[]): void {
+  if (!sql.includes('$')) return;
+  const { hasDollarsOutOfOrder, names } = placeholdersOf(sql);
+  if (!hasDollarsOutOfOrder || firstKeyword(sql) === 'EXPLAIN') return;
+  const getsOwnValue = ([position, name]: [number, string]): boolean =>
+    values[position - 1] === values[(dollarNumber(name) ?? position) - 1];
+  if ([...names].every(getsOwnValue)) return;
+  const message =
+    'the $N placeholders are out of order, and SQLite would bind the array in the order in which they appear, whatever their numbers. If the first value is meant for $1, write ?N instead, as in ?2 and ?1. If the array is already in the order of appearance, renumber the placeholders in that order';
+  throw new QuorateError('PARAMETERS', message, { rawCode: SQLITE.RANGE });
 }
