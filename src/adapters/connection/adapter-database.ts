@@ -1,6 +1,5 @@
 import {
   type Args,
-  type BatchStatement,
   type BeginOptions,
   type CallOptions,
   changesData,
@@ -22,7 +21,8 @@ import {
   repeating,
   withDetails,
 } from './failover.ts';
-import { createMarkerTable, Marker } from './marker.ts';
+import { createMarkerTable } from './marker.ts';
+import { sendRecorded } from './recorded-batch.ts';
 import { checkOf } from './write-check.ts';
 
 const CONTROL: ReadonlySet<StatementKind> = new Set(['begin', 'commit', 'rollback']);
@@ -69,11 +69,14 @@ export class AdapterDatabase<D extends object = Row> {
         throw countersLost();
       if (!changesData(sql)) return await on.execute(sql, args, options).catch(harmlessToRepeat);
       if (!this.#settles) return await on.execute(sql, args, options);
-      const needsTransaction =
-        classify(sql).hasReturning() || checkOf(this.#database, sql) !== undefined;
-      const sent = needsTransaction ? undefined : await this.#inBatch(on, sql, args, options);
+      const write = { statements: [{ sql, args }], options };
+      const sent =
+        checkOf(this.#database, sql) === undefined
+          ? await sendRecorded(this.#database, on, write).catch(asSingleStatement)
+          : undefined;
       return (
-        sent ?? (await this.#inTransaction(on, options, (tx) => tx.execute(sql, args, options)))
+        sent?.[0] ??
+        (await this.#inTransaction(on, options, (tx) => tx.execute(sql, args, options)))
       );
     });
   }
@@ -88,11 +91,13 @@ export class AdapterDatabase<D extends object = Row> {
     // The client refuses a batch with BEGIN, COMMIT or ROLLBACK, which in a transaction would act on that transaction.
     const isRecorded =
       this.#settles && writes && !statements.some(({ sql }) => CONTROL.has(classify(sql).kind));
-    return this.repeat(options, route, (on) =>
-      isRecorded
-        ? this.#inTransaction(on, options, (tx) => tx.batch(statements, options))
-        : on.batch(statements, mode, options),
-    );
+    return this.repeat(options, route, async (on) => {
+      if (!isRecorded) return await on.batch(statements, mode, options);
+      return (
+        (await sendRecorded(this.#database, on, { statements, options })) ??
+        (await this.#inTransaction(on, options, (tx) => tx.batch(statements, options)))
+      );
+    });
   }
 
   async begin(
@@ -130,37 +135,6 @@ export class AdapterDatabase<D extends object = Row> {
     );
   }
 
-  /**
-   * Sends a statement and its record in one request. That is enough if the statement's whole result is its two counters,
-   * which the marker stores. Returns undefined, without any effect, if the marker is not ready for this.
-   */
-  #inBatch(
-    on: Transactional<D>,
-    sql: string,
-    args: Args | undefined,
-    options: CallOptions,
-  ): Promise<ResultSet<D> | undefined> {
-    return Marker.use(this.#database, async (marker) => {
-      if (!marker.isEstablished) return undefined;
-      const statements: BatchStatement[] = [{ sql, args }, marker.record];
-      try {
-        return (await on.batch(statements, 'write', options))[0];
-      } catch (error) {
-        if (!(error instanceof QuorateError)) throw error;
-        if (error.outcome === 'unknown') {
-          const settled = await marker.settle(this.#database, error);
-          // After other statements, `changes()` is left over from an earlier one.
-          const counters = classify(sql).isDml
-            ? {}
-            : { rowsAffected: 0, lastInsertRowid: undefined };
-          return Object.assign(settled, counters, { rows: [] });
-        }
-        if (error.statementIndex === 1 && !error.retryable) return undefined;
-        throw asSingleStatement(error);
-      }
-    });
-  }
-
   /** Runs a write in a transaction, so that its result has arrived here before the commit, whose answer may be lost. */
   async #inTransaction<T>(
     on: Transactional<D>,
@@ -188,9 +162,9 @@ function notCommitted(error: unknown): never {
 }
 
 /** The application has sent one statement, so its error must not look like that of a batch. */
-function asSingleStatement(error: QuorateError): QuorateError {
-  if (error.statementIndex === undefined) return error;
-  return withDetails(error, { statementIndex: undefined });
+function asSingleStatement(error: unknown): never {
+  if (!(error instanceof QuorateError) || error.statementIndex === undefined) throw error;
+  throw withDetails(error, { statementIndex: undefined });
 }
 
 export function countersLost(): QuorateError {

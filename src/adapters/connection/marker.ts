@@ -8,18 +8,26 @@ import {
   type Transaction,
   type Transactional,
 } from '../../client/index.ts';
-import { QuorateError, randomId, sharedValue } from '../../common/base/index.ts';
+import {
+  BoundedCache,
+  QuorateError,
+  randomId,
+  sharedValue,
+  type Value,
+} from '../../common/base/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import { repeating, withoutEffect } from './failover.ts';
 
 /** A marker's row is deleted after this long without a write, unless it is among the `MARKERS_MIN` newest. */
 const RETENTION_MS = 24 * 3_600_000;
 const MARKERS_MIN = 1_000;
+/** A client keeps the markers of this many databases for further writes. */
+const DATABASES_MAX = 10_000;
 
 /**
  * Leaders of older releases let clients write only to some internal tables, among them `__quorate_key_…`. Without a
  * rowid, the table leaves `last_insert_rowid()` alone. `changes` is NULL if write `number` was cancelled. Otherwise it
- * has both `changes()` and `total_changes()`, since 0.1.0 build 6 needs exactly these columns. Only its writer reads a row.
+ * has both `changes()` and `total_changes()`, or the write's encrypted results. Only its writer reads a row.
  */
 const TABLE = '__quorate_key_marker';
 
@@ -30,24 +38,43 @@ export const MARKER_VERSION = '/* version 2 */';
 const CREATE = `create table if not exists ${TABLE} ( ${MARKER_VERSION}
   id text primary key, number integer not null, changes integer, last_rowid integer, at_ms integer not null
 ) without rowid`;
-/** Violates NOT NULL, and so fails the whole write, if that write has been cancelled. */
-const recordOf = (
-  number: string,
-): string => `insert into ${TABLE} values (?, ${number}, changes() || ' ' || total_changes(), last_insert_rowid(), ${NOW_MS})
-  on conflict (id) do update set number = case when number < excluded.number then excluded.number end,
-  changes = excluded.changes, last_rowid = excluded.last_rowid, at_ms = excluded.at_ms`;
-const RECORD = recordOf('?');
 /** The row 'claim' has the fencing token of the instance that may write. Its time keeps it from expiring. */
 const CLAIM = `replace into ${TABLE} values ('claim', ?, null, null, ${Number.MAX_SAFE_INTEGER})`;
 const OWN_CLAIM = `select 1 from ${TABLE} where id = 'claim' and number = ?`;
 const LATER_CLAIM = `select 1 from ${TABLE} where id = 'claim' and number > ?`;
-const RECORD_UNLESS_CLAIMED = recordOf(`(select ? where not exists (${LATER_CLAIM}))`);
+/** Violates NOT NULL, and so fails the whole write, if that write has been cancelled. */
+const recordOf = (
+  number: string,
+  kept: string,
+): string => `insert into ${TABLE} values (?, ${number}, ${kept}, ${NOW_MS})
+  on conflict (id) do update set number = case when number < excluded.number then excluded.number end,
+  changes = excluded.changes, last_rowid = excluded.last_rowid, at_ms = excluded.at_ms`;
+const recordsOf = (kept: string): Records => ({
+  always: recordOf('?', kept),
+  unlessClaimed: recordOf(`(select ? where not exists (${LATER_CLAIM}))`, kept),
+});
+const RECORD_COUNTERS = recordsOf("changes() || ' ' || total_changes(), last_insert_rowid()");
+const RECORD_RESULTS = recordsOf('quorate_batch_results(?), null');
+const DROP_RESULTS = `update ${TABLE} set changes = '' where id = ? and number = ?`;
 const CANCEL = `insert into ${TABLE} values (?, ?, null, null, ${NOW_MS})
   on conflict (id) do update set number = excluded.number, changes = null, at_ms = excluded.at_ms
   where number < excluded.number`;
 const READ = `select changes, last_rowid from ${TABLE} where id = ?`;
 const EXPIRE = `delete from ${TABLE} where at_ms < ${NOW_MS} - ${RETENTION_MS}
   and id not in (select id from ${TABLE} order by at_ms desc limit ${MARKERS_MIN})`;
+
+/** The SQL that records a write of a handle without a fencing token, and with one. */
+interface Records {
+  readonly always: string;
+  readonly unlessClaimed: string;
+}
+
+/** The row of a committed write, and the answer that has brought it. */
+export interface MarkerRow {
+  readonly changes: Value;
+  readonly rowid: Value;
+  readonly read: ResultSet;
+}
 
 const tableCreations = sharedValue('marker-tables', () => new WeakMap<object, Promise<unknown>>());
 
@@ -67,8 +94,28 @@ export function createMarkerTable(database: Transactional<object>): Promise<unkn
   return creation;
 }
 
-/** The markers of each database that no write is using. All adapters of a process share them. */
-const idle = sharedValue('idle-markers', () => new WeakMap<object, Marker[]>());
+/** What a client has for one database. All its handles and adapters share it, since a handle may serve only one request. */
+interface Markers {
+  /** Those that no write is using. */
+  readonly idle: Marker[];
+  /** Whether a write has been recorded, so that the table is known to exist. */
+  hasTable: boolean;
+  /** Whether a write has been given the task of deleting expired rows. */
+  hasExpired: boolean;
+}
+
+const byClient = sharedValue('markers', () => new WeakMap<object, BoundedCache<string, Markers>>());
+
+function markersOf(database: Transactional<object>): Markers {
+  const { context, name } = databaseHandleOf(database);
+  const byName = byClient.get(context.tracker) ?? new BoundedCache<string, Markers>(DATABASES_MAX);
+  const known = byName.get(name);
+  if (known !== undefined) return known;
+  const markers = { idle: [], hasTable: false, hasExpired: false };
+  byName.set(name, markers);
+  byClient.set(context.tracker, byName);
+  return markers;
+}
 
 /** The fencing token with which each database handle writes, if any. */
 const tokens = sharedValue('fencing-tokens', () => new WeakMap<object, number>());
@@ -108,14 +155,13 @@ export async function claimWrites(
  */
 export class Marker {
   readonly #id: string;
-  readonly #token: number | undefined;
+  readonly #markers: Markers;
+  #token: number | undefined;
   #number = 0;
-  /** Whether a write has been recorded, so that the table is known to exist and expired rows have been deleted. */
-  isEstablished = false;
 
-  private constructor(id: string, token: number | undefined) {
+  private constructor(id: string, markers: Markers) {
     this.#id = id;
-    this.#token = token;
+    this.#markers = markers;
   }
 
   /** Runs one write with a marker of its own. */
@@ -124,32 +170,57 @@ export class Marker {
     write: (marker: Marker) => Promise<T>,
   ): Promise<T> {
     const handle = databaseHandleOf(database);
-    const markers = idle.get(handle) ?? [];
-    idle.set(handle, markers);
+    const markers = markersOf(handle);
     const { random } = handle.context;
     const marker =
-      markers.pop() ??
-      new Marker(
-        `${randomId(random).toString(36)}-${randomId(random).toString(36)}`,
-        tokens.get(handle),
-      );
-    marker.advance();
+      markers.idle.pop() ??
+      new Marker(`${randomId(random).toString(36)}-${randomId(random).toString(36)}`, markers);
+    marker.advance(tokens.get(handle));
     try {
       return await write(marker);
     } finally {
-      markers.push(marker);
+      markers.idle.push(marker);
     }
   }
 
   /** Begins the next write. Not private, since an idle marker may come from another copy of the package. */
-  advance(): void {
+  advance(token: number | undefined): void {
+    this.#token = token;
     this.#number++;
   }
 
-  /** The statement that records the write, and the counters of the statement before it. */
-  get record(): BatchStatement & { readonly sql: string } {
-    if (this.#token === undefined) return { sql: RECORD, args: [this.#id, this.#number] };
-    return { sql: RECORD_UNLESS_CLAIMED, args: [this.#id, this.#number, this.#token] };
+  /** The statement that records the write: with its results if there is a `key` for them, and else with its counters. */
+  #record(key?: Uint8Array): BatchStatement & { readonly sql: string } {
+    const records = key === undefined ? RECORD_COUNTERS : RECORD_RESULTS;
+    const args: Value[] = [this.#id, this.#number];
+    if (this.#token !== undefined) args.push(this.#token);
+    if (key !== undefined) args.push(key);
+    return { sql: this.#token === undefined ? records.always : records.unlessClaimed, args };
+  }
+
+  /** Returns the statements that follow the write in its batch, and the position of the record among them. */
+  statementsFor(key?: Uint8Array): { statements: BatchStatement[]; position: number } {
+    const statements: BatchStatement[] = this.#markers.hasTable ? [] : [CREATE];
+    const position = statements.push(this.#record(key)) - 1;
+    if (this.#takesExpiry()) statements.push(EXPIRE);
+    return { statements, position };
+  }
+
+  #takesExpiry(): boolean {
+    const isFirst = !this.#markers.hasExpired;
+    this.#markers.hasExpired = true;
+    return isFirst;
+  }
+
+  noteRecorded(): void {
+    this.#markers.hasTable = true;
+  }
+
+  /** Removes the stored results in the background, unless the next write has replaced them. */
+  dropResults(database: Transactional<object>): void {
+    void databaseHandleOf(database)
+      .execute(DROP_RESULTS, [this.#id, this.#number])
+      .catch(() => undefined);
   }
 
   /**
@@ -158,10 +229,10 @@ export class Marker {
    */
   async recordIn(transaction: Transaction<object>): Promise<boolean> {
     try {
-      await transaction.execute(this.record).catch(async (error: unknown) => {
+      await transaction.execute(this.#record()).catch(async (error: unknown) => {
         if (!isMissingInternalTable(error)) throw error;
         await transaction.execute(CREATE);
-        await transaction.execute(this.record);
+        await transaction.execute(this.#record());
       });
     } catch (error) {
       if (transaction.closed) throw error;
@@ -169,8 +240,7 @@ export class Marker {
       return false;
     }
     // A script does not show how many rows it has deleted, so concurrent transactions do not conflict over them.
-    if (!this.isEstablished) await transaction.executeMultiple(EXPIRE);
-    this.isEstablished = true;
+    if (this.#takesExpiry()) await transaction.executeMultiple(EXPIRE);
     return true;
   }
 
@@ -187,29 +257,19 @@ export class Marker {
    * Finds out what became of the write, which has failed with the unknown outcome `unknown`. If it has not been
    * committed, the same transaction cancels it, since it may still be on its way to the leader.
    *
-   * Returns the recorded counters if the write was committed. Otherwise throws an error with the outcome 'rolled-back',
+   * Returns the marker's row if the write was committed. Otherwise throws an error with the outcome 'rolled-back',
    * or `unknown` itself if no leader answers within the database's `timeoutMs`.
    */
-  async settle(database: Transactional<object>, unknown: QuorateError): Promise<ResultSet> {
+  async settle(database: Transactional<object>, unknown: QuorateError): Promise<MarkerRow> {
     // A dedicated connection has ended with its leader. A session must learn how far the log has got.
     const place = 'inTransaction' in database ? databaseHandleOf(database) : database;
     const statements = [CREATE, [CANCEL, [this.#id, this.#number]], [READ, [this.#id]]] as const;
-    const options = { rows: 'plain', integers: 'bigint' } as const;
+    const options = { rows: 'indexed', integers: 'bigint' } as const;
     const [, , read] = await repeating(database, isTransient, undefined, () =>
       place.batch(statements, 'write', options),
     ).catch(() => Promise.reject(unknown));
     const [{ changes, last_rowid: rowid }] = read.rows;
     if (changes === null) throw withoutEffect(unknown);
-    const [own, total] = String(changes).split(' ');
-    const rowsAffected = Number(own);
-    const lastInsertRowid = rowsAffected > 0 && typeof rowid === 'bigint' ? rowid : undefined;
-    return Object.assign(read, {
-      columns: [],
-      columnTypes: [],
-      rows: [],
-      rowsAffected,
-      lastInsertRowid,
-      totalChanges: BigInt(total),
-    });
+    return { changes, rowid, read };
   }
 }

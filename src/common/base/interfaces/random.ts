@@ -1,4 +1,4 @@
-/** A source of random numbers. Not for secrets. */
+/** A source of random numbers. Only that of a real host, `SystemRandom`, is fit for secrets. */
 export interface Random {
   /** Uniform integer in [0, 2^32). */
   uint32(): number;

@@ -8,6 +8,8 @@ type Connections = ReadonlyMap<Pointer, Connection>;
 /** A client that does not know its total sends a negative one. */
 const UNKNOWN_TOTAL =
   'total_changes() is not known once a concurrent transaction has written on this connection, because its triggers and cascades ran again at the commit: use changes(), or another connection';
+const MISUSED_RESULTS =
+  'quorate_batch_results() works only in a write batch, with a key of 32 bytes';
 
 /**
  * Returns versions of SQL's changes() and total_changes() that count per session, as sessions share connections (M11).
@@ -40,5 +42,23 @@ export function changesFunction(library: SqliteLibrary, connections: Connections
     const answer = pin && hooks?.changes?.(pin.version.change, after, tables);
     // If the changed tables cannot be determined now, the SQL function returns NULL, and the client asks again.
     if (answer !== undefined) library.answer(context, 'text', utf8(answer));
+  });
+}
+
+/** Returns the SQL function quorate_batch_results(KEY), which gives the encrypted results of its batch so far. */
+export function batchResultsFunction(
+  library: SqliteLibrary,
+  connections: Connections,
+): SqlFunction {
+  const { exports } = library;
+  const misused = library.allocateText(MISUSED_RESULTS);
+  return library.sqlFunction('quorate_batch_results', 1, FUNCTION.directOnly, (context, values) => {
+    const connection = connections.get(exports.sqlite3_user_data(context));
+    const argument = library.words[values];
+    const start = exports.sqlite3_value_blob(argument);
+    const end = start + exports.sqlite3_value_bytes(argument);
+    const results = connection?.batchResults?.(library.bytes.subarray(start, end));
+    if (results === undefined) exports.sqlite3_result_error(context, misused, -1);
+    else library.answer(context, 'blob', results);
   });
 }

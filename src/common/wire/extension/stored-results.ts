@@ -1,0 +1,33 @@
+import { ByteReader, ByteWriter } from '../../base/index.ts';
+import { chacha20 } from '../chacha20.ts';
+import { listOf } from '../message-table.ts';
+import { RESULT, type StatementResult } from './response.ts';
+import { readBytes, writeBytes } from './value.ts';
+
+/* The value of `quorate_batch_results(KEY)` (docs/spec/protocol-extension.md, "Stored results"). */
+
+export interface StoredResults {
+  readonly results: readonly StatementResult[];
+  /** The row batches of the statements, in order. Statements without columns have none if no rows follow. */
+  readonly rows: readonly Uint8Array[];
+}
+
+const RESULTS = listOf(RESULT);
+const ROWS = listOf({ write: writeBytes, read: readBytes });
+
+/** `results` come from a `ResultsWriter`. */
+export function encryptResults(
+  key: Uint8Array,
+  results: Uint8Array,
+  rows: readonly Uint8Array[],
+): Uint8Array {
+  const writer = ByteWriter.pooled().raw(results);
+  ROWS.write(writer, rows);
+  return chacha20(key, writer.finish());
+}
+
+/** Throws DecodeError. */
+export function decryptResults(key: Uint8Array, stored: Uint8Array): StoredResults {
+  const reader = new ByteReader(chacha20(key, Uint8Array.from(stored)));
+  return { results: RESULTS.read(reader), rows: ROWS.read(reader) };
+}
