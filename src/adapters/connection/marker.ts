@@ -100,7 +100,7 @@ interface Markers {
   readonly idle: Marker[];
   /** Whether a write has been recorded, so that the table is known to exist. */
   hasTable: boolean;
-  /** Whether a write has been given the task of deleting expired rows. */
+  /** Whether a batch has deleted expired rows. If each new marker did so, a burst of writes would take quadratic time. */
   hasExpired: boolean;
 }
 
@@ -202,14 +202,9 @@ export class Marker {
   statementsFor(key?: Uint8Array): { statements: BatchStatement[]; position: number } {
     const statements: BatchStatement[] = this.#markers.hasTable ? [] : [CREATE];
     const position = statements.push(this.#record(key)) - 1;
-    if (this.#takesExpiry()) statements.push(EXPIRE);
-    return { statements, position };
-  }
-
-  #takesExpiry(): boolean {
-    const isFirst = !this.#markers.hasExpired;
+    if (!this.#markers.hasExpired) statements.push(EXPIRE);
     this.#markers.hasExpired = true;
-    return isFirst;
+    return { statements, position };
   }
 
   noteRecorded(): void {
@@ -240,7 +235,7 @@ export class Marker {
       return false;
     }
     // A script does not show how many rows it has deleted, so concurrent transactions do not conflict over them.
-    if (this.#takesExpiry()) await transaction.executeMultiple(EXPIRE);
+    if (this.#number === 1) await transaction.executeMultiple(EXPIRE);
     return true;
   }
 
