@@ -73,7 +73,7 @@ interface Records {
 export interface MarkerRow {
   readonly changes: Value;
   readonly rowid: Value;
-  readonly read: ResultSet;
+  readonly read: ResultSet<object>;
 }
 
 const tableCreations = sharedValue('marker-tables', () => new WeakMap<object, Promise<unknown>>());
@@ -259,7 +259,7 @@ export class Marker {
     // A dedicated connection has ended with its leader. A session must learn how far the log has got.
     const place = 'inTransaction' in database ? databaseHandleOf(database) : database;
     const statements = [CREATE, [CANCEL, [this.#id, this.#number]], [READ, [this.#id]]] as const;
-    const options = { rows: 'indexed', integers: 'bigint' } as const;
+    const options = { rows: 'plain', integers: 'bigint' } as const;
     const [, , read] = await repeating(database, isTransient, undefined, () =>
       place.batch(statements, 'write', options),
     ).catch(() => Promise.reject(unknown));

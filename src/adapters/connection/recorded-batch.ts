@@ -90,7 +90,7 @@ function refuse(error: QuorateError, own: number, added: number): undefined {
   throw withDetails(error, { statementIndex: undefined });
 }
 
-function resultFromCounters(sql: string, { read, changes, rowid }: MarkerRow): ResultSet {
+function resultFromCounters(sql: string, { read, changes, rowid }: MarkerRow): ResultSet<object> {
   const [own, total] = String(changes).split(' ');
   // After other statements, `changes()` is left over from an earlier one.
   const rowsAffected = classify(sql).isDml ? Number(own) : 0;

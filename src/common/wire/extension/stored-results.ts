@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter } from '../../base/index.ts';
-import { chacha20 } from '../chacha20.ts';
 import { listOf } from '../message-table.ts';
+import { chacha20 } from './chacha20.ts';
 import { RESULT, type StatementResult } from './response.ts';
 import { readBytes, writeBytes } from './value.ts';
 
