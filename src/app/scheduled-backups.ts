@@ -1,8 +1,6 @@
 import {
   type BackedUpNode,
   BackupTask,
-  backupTakenBy,
-  type EarlierBackup,
   hostPlatform,
   ignoredProxyNote,
   openStorage,
@@ -13,10 +11,10 @@ import {
   watchArchive,
 } from '../backups/index.ts';
 import type { Client } from '../client/index.ts';
-import { type Logger, messageOf, shellCommand, termsOf } from '../common/base/index.ts';
-import { timeLimit, unlessAborted } from '../common/platform/index.ts';
+import { type Logger, termsOf } from '../common/base/index.ts';
 import { refuseCleartext } from './option-checks/check-options.ts';
 import type { BackupSchedule, StartOptions } from './options.ts';
+import { backupVeto } from './start/backup-veto.ts';
 import type { BootstrapVeto } from './start/peers.ts';
 
 /** Starts a node's scheduled backups. They get their own `client`, so as not to use up the application's limits. */
@@ -26,12 +24,9 @@ export interface PreparedBackups {
   readonly start: StartBackups;
   /** See `NodeServerOptions.archive`. */
   readonly archive: StorageOptions | undefined;
-  /** Objects to an empty cluster if the destination shows that these nodes had data. */
+  /** Objects to an empty cluster unless the destination is known to have no backups. */
   readonly veto: BootstrapVeto;
 }
-
-/** How long a bootstrap waits for the backup destination: half of the time that `node.ready` allows by default. */
-const SEARCH_MS = 30_000;
 
 /** Prepares the scheduled backups before the node starts. Throws OPTIONS and INSECURE. */
 export async function prepareBackups(
@@ -39,7 +34,7 @@ export async function prepareBackups(
   options: StartOptions,
   log: Logger,
 ): Promise<PreparedBackups> {
-  const { dir: dataDirectory, insecure, address, join = [] } = options;
+  const { dir: dataDirectory, insecure } = options;
   const { to, s3 } = schedule;
   if (S3_URL.test(to)) {
     const { bucketUrl } = s3Settings(to, s3);
@@ -63,23 +58,7 @@ export async function prepareBackups(
         },
       };
     },
-    veto: async () => {
-      const signal = timeLimit(SEARCH_MS);
-      try {
-        const backup = await unlessAborted(
-          backupTakenBy(storage, [address, ...join], signal),
-          signal,
-        );
-        return backup && lostDataMessage(backup, { ...schedule, to: storage.url }, options);
-      } catch (error) {
-        // A first start must work without the destination, and a new cluster deletes no other cluster's backups.
-        log(
-          'warn',
-          `creating a new cluster, although it is unknown whether ${storage.url} has backups of an earlier one: ${messageOf(error)}`,
-        );
-        return undefined;
-      }
-    },
+    veto: backupVeto(storage, schedule, options, log),
   };
 }
 
@@ -91,30 +70,4 @@ function plainOptions(to: string, { s3 = {}, encryptionKey }: BackupSchedule): S
     s3: { endpoint, region, accessKeyId, secretAccessKey, sessionToken },
     encryptionKey,
   };
-}
-
-function lostDataMessage(
-  { name, problem }: EarlierBackup,
-  schedule: BackupSchedule,
-  options: StartOptions,
-): string {
-  const { to, s3 } = schedule;
-  const flags = Object.entries({
-    '--dir': options.dir,
-    '--address': options.address,
-    '--key-file': options.encryptionKey && 'KEY-FILE',
-    '--backup-key-file': schedule.encryptionKey && 'BACKUP-KEY-FILE',
-    '--s3-endpoint': s3?.endpoint,
-    '--s3-region': s3?.region,
-  }).flatMap(([flag, value]) => (value === undefined ? [] : [flag, value]));
-  const evidence =
-    problem === undefined
-      ? `backups that this node or its peers have taken, such as ${name}`
-      : `the backup ${name}, which may be from this node or its peers, and cannot be read (${problem})`;
-  return (
-    `not creating an empty cluster: ${options.dir} has no data, but ${to} has ${evidence}. ` +
-    'If the data directory still exists, correct its path or mount its disk. ' +
-    `To start anew without that data, move those backups away, or choose another destination in ${termsOf(options).option('backup.to', '--backup-to')}. ` +
-    `To restore the data, run this on ONE host, and then start all nodes again: ${shellCommand`quorate restore ${flags} ${to}`}`
-  );
 }

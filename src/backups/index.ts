@@ -28,7 +28,7 @@ export { prepareFinalArchive } from './schedule/final-archive.ts';
 export { hostPlatform } from './schedule/host-platform.ts';
 export type { BackedUpNode, BackupContext } from './schedule/make-backup.ts';
 export { listBackups, openSource, type RestoreTarget } from './storage/catalogue.ts';
-export { backupTakenBy, type EarlierBackup } from './storage/earlier-backup.ts';
+export { type EarlierBackup, earlierBackup } from './storage/earlier-backup.ts';
 export { backupsHolding, type HoldingBackup } from './storage/holding-backups.ts';
 export { selectorOf } from './storage/lines.ts';
 export { backupFileName, MANIFEST, parseManifest } from './storage/manifest.ts';
@@ -43,7 +43,7 @@ export { S3_URL, s3Settings } from './storage/s3-options.ts';
 export { ignoredProxyNote } from './storage/s3-proxy.ts';
 export { S3Storage } from './storage/s3-storage.ts';
 export type { Staging } from './storage/staging.ts';
-export type { StorageOptions } from './storage/storage.ts';
+export type { BackupStorage, StorageOptions } from './storage/storage.ts';
 export {
   systemTemporaryRoot,
   temporaryFailure,

@@ -14,7 +14,7 @@ export interface BackupSchedule {
   readonly everyMs: number | 'auto';
   /**
    * The backup destination: a directory or 's3://BUCKET/PREFIX'. Use the same destination on all members. Each backup
-   * is made by one of them. Nodes that find backups of their own there refuse to create an empty cluster.
+   * is made by one of them. Nodes create no empty cluster while it has backups or cannot be read, so give each cluster its own.
    */
   readonly to: string;
   /**

@@ -160,6 +160,18 @@ export async function startThreaded(
   return handleOf(server, options, network, sqlite, access);
 }
 
+/** Runs the `BootstrapVeto` for the consensus thread, which sends a message if it no longer needs the answer. */
+async function answerVeto(
+  veto: BootstrapVeto | undefined,
+  { reply, reportsEnd }: Extract<FromNodeServer, { kind: 'veto' }>,
+): Promise<void> {
+  const ended = reportsEnd
+    ? new Promise((resolve) => reply.once('message', resolve).once('close', resolve))
+    : undefined;
+  reply.postMessage(await veto?.(ended));
+  reply.unref();
+}
+
 /** Starts the consensus thread and makes calls to it. */
 class ConsensusThread {
   readonly #worker: Worker;
@@ -187,7 +199,7 @@ class ConsensusThread {
     this.#worker.on('message', (message: FromNodeServer) => {
       if (message.kind === 'event') listener(message.event);
       else if (message.kind === 'log') log(message.record);
-      else if (message.kind === 'veto') void veto?.().then((why) => message.reply.postMessage(why));
+      else if (message.kind === 'veto') void answerVeto(veto, message);
       else if (message.kind === 'answer')
         this.#calls.take(message.request)?.resolve(message.answer);
       else this.#calls.take(message.request)?.reject(errorOf(message.error));

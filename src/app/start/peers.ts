@@ -9,8 +9,11 @@ import type { MemberContext } from './join.ts';
 
 const ASK_MS = 2_000;
 
-/** Resolves to the reason why no empty cluster may be created; undefined = it may. Never rejects. */
-export type BootstrapVeto = () => Promise<string | undefined>;
+/**
+ * Resolves to the reason why no empty cluster may be created; undefined = it may. Never rejects. While it cannot tell, it
+ * waits: until `ended` resolves, or without that argument, until the node's start is aborted.
+ */
+export type BootstrapVeto = (ended?: Promise<unknown>) => Promise<string | undefined>;
 
 /** Whether the node is on its own peer list. Any other node can only join. */
 export function isPeer({ peers = [], address }: StartOptions): boolean {
@@ -32,11 +35,11 @@ export function bootstrapWithPeers(
     });
   const ask = (address: string): Promise<PeerAnswer> => askPeer(client.cluster, address);
   // The founder never asks to join, so a missing key must be noticed before the cluster exists.
-  const vetoWithoutKey: BootstrapVeto = async () => {
+  const vetoWithoutKey: BootstrapVeto = async (ended) => {
     const own = context.node.status().address;
     const others = peers.filter((peer) => !sameAddress(peer, own));
     const { objection } = await askAboutEncryption(client.cluster, others, context.terms);
-    return objection ?? (await veto?.());
+    return objection ?? (await veto?.(ended));
   };
   const bootstrap = new PeerBootstrap({
     ...context,

@@ -23,14 +23,13 @@ test.concurrent.for([
   'a bucket that refuses $refuses gets backups and their log',
   async ({ refuses, code, isRefused }, { onTestFinished }) => {
     const server = await S3Server.start();
+    const [to, s3] = ['s3://bucket', server.options];
     server.fault = (request) =>
       isRefused(request) ? { kind: 'status', status: 403, code } : undefined;
-    const [to, s3] = ['s3://bucket', server.options];
-    const node = await startNode({
-      dir: join(root, refuses),
-      address: `127.0.0.1:${await freePort()}`,
-      backup: { everyMs: 7_000, to, s3 },
-    });
+    const place = { dir: join(root, refuses), address: `127.0.0.1:${await freePort()}` };
+    // An empty node would wait for a bucket that it cannot list.
+    await (await startNode(place)).close();
+    const node = await startNode({ ...place, backup: { everyMs: 7_000, to, s3 } });
     onTestFinished(() => node.close().finally(() => server.close()));
     const db = node.database('app');
     const newestBackup = async (): Promise<number> =>

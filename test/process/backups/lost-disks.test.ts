@@ -1,12 +1,18 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
-import { type NodeOptions, type QuorateNode, startNode } from '../../../dist/index.js';
+import process from 'node:process';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import {
+  type LogSink,
+  type NodeOptions,
+  type QuorateNode,
+  startNode,
+} from '../../../dist/index.js';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { eventually, freePort } from '../../support/processes/processes.ts';
-import { answerOf, quorate, stopAll } from '../../support/processes/program.ts';
+import { answerOf, Program, quorate, stopAll } from '../../support/processes/program.ts';
 
 /* Nodes start on empty directories, while the destination has a backup that the last of the peers has taken. */
 
@@ -90,16 +96,91 @@ test('a backup that cannot be read counts as one of these nodes', async () => {
   });
 });
 
-test.each([
-  ['has only backups of other nodes', '', 0],
-  ['does not exist yet', 'new', 0],
-  ['cannot be reached', 'not/mounted', 1],
-])('a cluster is created if the destination %s', async (_, below, warnings) => {
-  const logged: string[] = [];
-  const node = await start(join(copyOfBackups(), below), {
-    address: peers[0],
-    log: ({ message }) => logged.push(message),
+test('the backups of another cluster are named, and nobody is told to move them', async () => {
+  const to = copyOfBackups();
+  const error = await start(to, { address: peers[0] }).catch((thrown) => thrown);
+  expect(error).toMatchObject({ code: 'ALREADY_BOOTSTRAPPED' });
+  expect(error.message).toContain(`backups of the node at ${peers[2]}`);
+  expect(error.message).not.toContain('move');
+  await (await start(join(to, 'staging'), { address: peers[0] })).ready();
+});
+
+/** A destination on a disk that is not mounted, and the log of the nodes that wait for it. */
+function unmounted() {
+  const disk = join(newDirectory(), 'disk');
+  const waits: string[] = [];
+  const log: LogSink = ({ message }) =>
+    void (message.startsWith('waiting to create a cluster') && waits.push(message));
+  const untilWaiting = () => eventually('the warning', async () => waits[0]);
+  return { disk, to: join(disk, 'quorate'), log, untilWaiting };
+}
+
+describe.each([true, false])('with an unreadable destination and threads: %s', (threads) => {
+  test('a node waits, and then finds its backups', async () => {
+    const { disk, to, log, untilWaiting } = unmounted();
+    const starting = start(to, { threads, log }).catch((error) => error);
+    await untilWaiting();
+    const mounted = newDirectory();
+    cpSync(original, join(mounted, 'quorate'), { recursive: true });
+    renameSync(mounted, disk);
+    expect(await starting).toMatchObject({ code: 'ALREADY_BOOTSTRAPPED' });
   });
-  await node.ready();
-  expect(logged.filter((line) => line.includes('unknown whether'))).toHaveLength(warnings);
+
+  test('a first start waits, and then creates the cluster', async () => {
+    const { disk, to, log, untilWaiting } = unmounted();
+    const node = await start(to, { threads, log, peers: [peers[2]] });
+    await untilWaiting();
+    expect(await node.status()).toMatchObject({ lastIndex: 0 });
+    mkdirSync(disk);
+    await node.ready();
+  });
+
+  test('an aborted start ends the wait, and a start without backups then works', async () => {
+    const { to, log, untilWaiting } = unmounted();
+    const [dir, abort] = [newDirectory(), new AbortController()];
+    const starting = start(to, { dir, threads, log, signal: abort.signal }).catch((error) => error);
+    await untilWaiting();
+    abort.abort();
+    expect(await starting).toBe(abort.signal.reason);
+    await (await start(to, { dir, backup: undefined })).ready();
+    await closeAll();
+    await (await start(to, { dir })).ready();
+  });
+
+  test('close() ends the wait, so that the process can end', async () => {
+    const backup = { everyMs, to: unmounted().to };
+    const options = { dir: newDirectory(), address: peers[0], peers: [peers[0]], threads, backup };
+    const script = `import { startNode } from '${new URL('../../../dist/index.js', import.meta.url)}';
+      const log = ({ message }) => message.startsWith('waiting to create') && starting.then((node) => node.close());
+      const starting = startNode({ ...${JSON.stringify(options)}, log });`;
+    const program = new Program([process.execPath, '--input-type=module', '-e', script]);
+    expect(await program.finish()).toMatchObject({ code: 0, stderr: '' });
+  });
+});
+
+test.each(['alone', 'with peers'])('Ctrl-C ends the wait of quorate start %s', async (kind) => {
+  const place = ['--dir', newDirectory(), '--address', peers[0]];
+  const backups = ['--backup-every', ONE_BACKUP.flag, '--backup-to', unmounted().to];
+  const others = kind === 'alone' ? [] : ['--peers', peers[0]];
+  const program = Program.quorate(['start', ...place, ...others, ...backups]);
+  await eventually(
+    'the warning',
+    async () => program.stderr.includes('waiting to create') || undefined,
+  );
+  expect(await program.stop('SIGINT')).toMatchObject({ code: 0, stdout: '' });
+});
+
+test('a peer that waits for its destination joins the cluster that another has restored', async () => {
+  const { to, log, untilWaiting } = unmounted();
+  const pair = peers.slice(1);
+  const waiting = await start(to, { address: pair[0], peers: pair, log, threads: true });
+  const empty = await start(to, { peers: pair });
+  await untilWaiting();
+  await empty.close({ handover: false });
+  const dir = newDirectory();
+  const restore = ['restore', '--dir', dir, '--address', peers[2], original];
+  expect(await answerOf(restore)).toMatchObject({ code: 0 });
+  await start(copyOfBackups(), { dir, peers: pair });
+  await waiting.ready();
+  expect(await waiting.database('app').query('select text from note')).toEqual([{ text: 'saved' }]);
 });

@@ -188,7 +188,15 @@ test('unusable backup places are reported, and the node keeps serving', async ()
     [file('a-file'), 'it is not a directory'],
   ] as const;
   for (const [to, cure] of cases) {
-    const node = await start(`c${cure.length}`, { everyMs: 60_000, to });
+    // An empty node would wait for the destination.
+    const dir = file(`c${cure.length}`);
+    const first = await startInProcess(dir);
+    await first.close();
+    const node = await startInProcess(dir, {
+      address: first.address,
+      backup: { everyMs: 60_000, to },
+    });
+    nodes.push(node);
     await node.database('app').execute('create table t (v)');
     const problem = await eventually(
       cure,

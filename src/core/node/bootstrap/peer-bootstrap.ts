@@ -43,8 +43,11 @@ export interface PeerBootstrapOptions {
   readonly peers: readonly string[];
   /** Asks another node for its state. Never rejects. */
   ask(address: string): Promise<PeerAnswer>;
-  /** Asked once, before this node agrees to an empty cluster. Resolves to the reason against one, if any. Never rejects. */
-  readonly veto?: (() => Promise<string | undefined>) | undefined;
+  /**
+   * Asked once, before this node agrees to an empty cluster. Resolves to the reason against one, if any. Never rejects. It
+   * may take any time, but should give up when `ended` resolves.
+   */
+  readonly veto?: ((ended: Promise<unknown>) => Promise<string | undefined>) | undefined;
   /** Called before this node creates an empty cluster. May throw a QuorateError, which is logged and retried. */
   beforeCreating(): Promise<void>;
 }
@@ -71,7 +74,8 @@ export class PeerBootstrap {
   objection: string | undefined;
   /** True once this node has agreed to a new or restored cluster, as opposed to finding one that runs. */
   isFoundingMember = false;
-  #hasAskedVeto = false;
+  #verdict: Promise<{ readonly objection: string | undefined }> | undefined;
+  #hasPassedVeto = false;
   #hasEnded = false;
   #running: Promise<void> | undefined;
   #founder: NodeId | undefined;
@@ -128,11 +132,17 @@ export class PeerBootstrap {
       if (outcome !== 'again') this.#report(outcome.reason);
       const isStuck = isLate && outcome !== 'again';
       if (isStuck) this.#notice.log(`waiting for a cluster: ${outcome.reason}`);
-      const pause = withResolvers<undefined>();
-      const timer = clock.after(isStuck ? SLOW_ROUND_MS : ROUND_MS, () => pause.resolve(undefined));
-      await raceAgainst(pause.promise, this.ended);
-      timer.cancel();
+      await this.#within(isStuck ? SLOW_ROUND_MS : ROUND_MS, this.ended);
     }
+  }
+
+  /** Waits for a long-lived promise, but at most `ms`; undefined = it is still pending. */
+  async #within<T>(ms: number, promise: Promise<T>): Promise<T | undefined> {
+    const pause = withResolvers<undefined>();
+    const timer = this.#options.clock.after(ms, () => pause.resolve(undefined));
+    const result = await raceAgainst(pause.promise, promise);
+    timer.cancel();
+    return result;
   }
 
   async #round(): Promise<Outcome> {
@@ -152,10 +162,19 @@ export class PeerBootstrap {
       node.bootstrap();
       return 'resumed';
     }
-    if (step.kind === 'accept' && hold === undefined && veto !== undefined && !this.#hasAskedVeto) {
-      this.#hasAskedVeto = true;
-      this.objection = await raceAgainst(veto(), this.ended);
-      if (this.objection !== undefined) this.#end();
+    if (
+      step.kind === 'accept' &&
+      hold === undefined &&
+      veto !== undefined &&
+      !this.#hasPassedVeto
+    ) {
+      this.#verdict ??= veto(this.ended).then((objection) => ({ objection }));
+      // The rounds go on meanwhile, so that this node can join a cluster that a peer has restored.
+      const verdict = await this.#within(SLOW_ROUND_MS, this.#verdict);
+      if (verdict === undefined || this.#hasEnded) return 'again';
+      this.objection = verdict.objection;
+      if (this.objection === undefined) this.#hasPassedVeto = true;
+      else this.#end();
       return 'again';
     }
     const emptyBefore = this.#emptyBefore;
@@ -247,7 +266,7 @@ export function markAsFormerMember(disk: Disk, formerId: NodeId): Promise<void> 
 
 function notReached(undecided: readonly string[], own: string, terms: Terms): string {
   return (
-    `all peers answer this node, but ${undecided.join(', ')} cannot reach all of them, or cannot write to disk. ` +
+    `all peers answer this node, but ${undecided.join(', ')} cannot reach all of them, or cannot write to disk or read the backups. ` +
     `Check that other hosts can connect to ${own}, and that all nodes have the same ${terms.setting('--peers')} list`
   );
 }
