@@ -89,7 +89,7 @@ export async function resetDatabase(database: ClusterDatabase): Promise<void> {
     throw new QuorateError('UNDO_REFUSED', why);
   }
   // A database without migrations may be the wrong one, and its schema could not be built again.
-  if (statuses.length > 0) await database.deleteDatabase();
+  if (statuses.length > 0) await database.deleteDatabase({ keepTokens: true });
 }
 
 function statementsFor(

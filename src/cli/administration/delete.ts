@@ -23,10 +23,11 @@ const PURGE_OPTIONS: Options = {
 export const deleteCommand: Command = {
   name: 'delete',
   summary: 'delete a database with all its data',
-  usage: 'quorate delete [-s HOST:PORT,…] DATABASE [--purge] [--yes]',
+  usage: 'quorate delete [-s HOST:PORT,…] DATABASE [--purge | --keep-tokens] [--yes]',
   description:
     'Asks for confirmation, and then deletes the database on all members. A client that keeps using the name sees ' +
-    'an empty database.\n\n' +
+    'an empty database. If the database has access tokens of its own, the command refuses, unless you revoke them with ' +
+    '--purge or keep them with --keep-tokens.\n\n' +
     "The deleted data stays in the members' logs, snapshots and page files until they are overwritten, and in " +
     "earlier backups. With --purge, the command also revokes the database's tokens, waits until no member's data " +
     'directory contains the data, and lists the backups that still do. Replicas (start --replica) may keep ' +
@@ -35,6 +36,8 @@ export const deleteCommand: Command = {
   options: {
     ...CONNECTION_OPTIONS,
     '--yes': 'do not ask for confirmation',
+    '--keep-tokens':
+      "keep the database's tokens valid, because you will create or restore it again",
     '--purge': "also remove the data from every member's files, and revoke the database's tokens",
     ...PURGE_OPTIONS,
   },
@@ -49,6 +52,9 @@ async function runDelete(input: CommandInput): Promise<number> {
   const connection = connectionOf(input);
   const [name] = input.exactArguments(1, 'specify the database to delete');
   if (!input.has('purge')) input.refuse(PURGE_OPTIONS, 'with --purge');
+  const keepTokens = input.has('keep-tokens');
+  if (keepTokens && input.has('purge'))
+    throw new UsageError('--purge revokes the tokens, so it cannot be used with --keep-tokens');
   const timeoutMs = input.quantity('timeout');
   if (!input.has('yes') && !(await isConfirmed(name))) {
     console.error('nothing was deleted');
@@ -56,11 +62,11 @@ async function runDelete(input: CommandInput): Promise<number> {
   }
   if (input.has('purge')) return await runPurge(input, connection, name, timeoutMs);
   await withDatabase({ ...connection, database: name }, (database) =>
-    withWaitingNotice(connection.servers, () => database.deleteDatabase()),
+    withWaitingNotice(connection.servers, () => database.deleteDatabase({ keepTokens })),
   );
   console.log(`deleted ${printable(name)}`);
   console.error(
-    "quorate: the deleted data stays in the members' logs and snapshots for a while, and the database's tokens stay valid. To remove both, repeat the command with --purge",
+    "quorate: the deleted data stays in the members' logs and snapshots for a while. To remove it, repeat the command with --purge",
   );
   return 0;
 }

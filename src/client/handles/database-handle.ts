@@ -44,6 +44,7 @@ import type {
   DatabaseOptions,
   DatabaseRestoreOptions,
   DatabaseRestoreResult,
+  DeleteOptions,
   Job,
   JobOptions,
   LocalReader,
@@ -260,12 +261,13 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
     return { database, index, pages, changedPages };
   }
 
-  async deleteDatabase(options: Pick<CallOptions, 'signal' | 'timeoutMs'> = {}): Promise<void> {
+  async deleteDatabase({ keepTokens, ...options }: DeleteOptions = {}): Promise<void> {
     const sql = 'select page_count as pages from pragma_page_count';
     const [found] = await this.query(sql, [], { ...options, consistency: 'linearizable' });
     if (Number(found?.pages) === 0) throw notFound(this.name);
     const own = { ...options, isInternal: true };
-    await this.transaction((transaction) => transaction.execute('PRAGMA delete_database'), own);
+    const pragma = `PRAGMA delete_database${keepTokens === true ? ' = keep_tokens' : ''}`;
+    await this.transaction((transaction) => transaction.execute(pragma), own);
     this.declared?.accepted?.delete(this.name);
   }
 

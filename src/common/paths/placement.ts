@@ -77,6 +77,6 @@ export function placementOnReader(statement: Classification): Placement {
 function pragmaPlacement({ name, value }: Pragma): Placement {
   const hasArgument = value !== undefined;
   if (STORED_PRAGMAS.has(name) && (hasArgument || ACTING_PRAGMAS.has(name))) return 'shared';
-  if (hasArgument) return pragmaMakesState(name, '') ? 'state' : 'reader';
-  return ACTING_PRAGMAS.has(name) ? 'state' : 'reader';
+  const makesState = hasArgument && pragmaMakesState(name, '');
+  return makesState || ACTING_PRAGMAS.has(name) ? 'state' : 'reader';
 }

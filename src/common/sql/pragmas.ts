@@ -5,8 +5,8 @@ export type PragmaResult = Readonly<Record<string, string | number>>;
 /** Pragmas that, even with an argument, change no setting of the connection: they read or change the database. */
 const STATELESS = new Set(
   (
-    'application_id auto_vacuum foreign_key_check foreign_key_list incremental_vacuum index_info ' +
-    'index_list index_xinfo integrity_check optimize quick_check table_info table_list ' +
+    'application_id auto_vacuum delete_database foreign_key_check foreign_key_list incremental_vacuum ' +
+    'index_info index_list index_xinfo integrity_check optimize quick_check table_info table_list ' +
     'table_xinfo user_version'
   ).split(' '),
 );

@@ -127,6 +127,10 @@ export type KnownErrorCode =
   // `replace` (`--replace`). During a purge, this code means that a client has created the database again: stop that
   // client and repeat the purge.
   | 'DATABASE_EXISTS'
+  // The database was not deleted, because its own [access tokens](docs/operate/tokens.md#tokens-for-single-databases) would
+  // open the next database of that name. Revoke them first, as `quorate delete --purge` does. If you will create or restore
+  // the database again, pass `keepTokens` (`--keep-tokens`).
+  | 'DATABASE_HAS_TOKENS'
   // An [access token](docs/operate/tokens.md#tokens-for-single-databases) with this name already exists, or does not
   // exist. See `quorate token list`.
   | 'TOKEN_EXISTS'
@@ -520,7 +524,7 @@ export type KnownErrorCode =
   | 'ID_IN_USE'
   // The data directory belongs to a different cluster than the one in `--peers` or `--join`, or a restore would
   // overwrite a node's data. Never delete the directory because of this error. The message says how to continue.
-  // Nodes also refuse to create an empty cluster if they have taken backups before: see
+  // Nodes also refuse to create an empty cluster beside backups: see
   // [disaster recovery](docs/operate/restore-a-cluster.md#if-all-disks-are-lost).
   | 'ALREADY_BOOTSTRAPPED'
   // `quorate recover` would lose data that another directory or a backup has, or would create a second cluster. See
