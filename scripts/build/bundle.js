@@ -29,10 +29,9 @@ const IMPORTED = {
   quorate: 'index.ts',
   'quorate-client': 'client-entry.ts',
   ...Object.fromEntries(
-    ['db0', 'drizzle', 'knex', 'kysely', 'libsql', 'prisma', 'sqlite3', 'typeorm'].map((name) => [
-      `quorate-${name}`,
-      `adapters/${name}/index.ts`,
-    ]),
+    ['db0', 'drizzle', 'knex', 'kysely', 'libsql', 'prisma', 'sequelize', 'sqlite3', 'typeorm'].map(
+      (name) => [`quorate-${name}`, `adapters/${name}/index.ts`],
+    ),
   ),
   ...Object.fromEntries(
     ['better-sqlite3', 'node-sqlite', 'register'].map((name) => [

@@ -12,6 +12,7 @@ import { PrismaQuorate } from '../../dist/adapters/prisma/index.js';
 import { typeormDriver } from '../../dist/adapters/typeorm/index.js';
 import type { Database } from '../../dist/index.js';
 import { startNode } from '../../test/support/adapters/test-node.ts';
+import { runnerConnection } from '../../test/support/adapters/typeorm-connection.ts';
 import { FIRST_SEED, IS_BRIEF } from '../../test/support/seeds.ts';
 import { DatabaseStock } from '../../test/support/settings/database-stock.ts';
 import { LARGE_TEXT } from '../../test/support/settings/large-text.ts';
@@ -87,7 +88,7 @@ async function each(statements: readonly string[], run: Run): Promise<void> {
 }
 
 const typeorm: Send = async (database, statements) => {
-  const connection = await typeormDriver({ database }).openDatabaseAsync();
+  const connection = await runnerConnection(typeormDriver({ database }));
   await each(statements, async (text) => (await connection.prepareAsync(text)).executeAsync());
   await connection.closeAsync();
 };

@@ -8,6 +8,7 @@ import { type Client, createClient } from '../../dist/adapters/libsql/index.js';
 import { PrismaQuorate } from '../../dist/adapters/prisma/index.js';
 import { sqlite3 } from '../../dist/adapters/sqlite3/index.js';
 import { typeormDriver } from '../../dist/adapters/typeorm/index.js';
+import { runnerConnection } from '../support/adapters/typeorm-connection.ts';
 import {
   type Answer,
   type Api,
@@ -130,9 +131,11 @@ async function openPrisma(node: DatabaseSource, name: string): Promise<ApiSessio
 }
 
 async function openTypeorm(node: DatabaseSource, name: string): Promise<ApiSession> {
-  const connection = await typeormDriver({
-    database: node.database(name),
-  }).openDatabaseAsync();
+  const connection = await runnerConnection(
+    typeormDriver({
+      database: node.database(name),
+    }),
+  );
   return {
     run: async (sql) => {
       const statement = await connection.prepareAsync(sql);

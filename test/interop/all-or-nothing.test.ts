@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
-import { knownFault } from '../support/known-fault.ts';
 import { copyPackage } from '../support/launch/copy-package.js';
 import {
   generatePrismaClient,
@@ -124,36 +123,5 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
       for (const [situation, result] of Object.entries(withoutTrace))
         expect.soft(result, `${mode}: ${situation}`).toEqual(UNCHANGED);
     }
-  });
-
-  async function notesAfter(orm: string, fault: string): Promise<unknown> {
-    const command = [...NODE_24, 'known-faults.mjs', orm, fault, node.address];
-    const { code, stdout, stderr } = await new Program(command, { cwd: root }).finish(240_000);
-    expect(code, stderr).toBe(0);
-    return JSON.parse(stdout);
-  }
-
-  knownFault('a branch commits alone after the rollback of its QueryRunner', {
-    observe: () => notesAfter('typeorm', 'lateBranch'),
-    wrong: ['late'],
-    right: [],
-  });
-
-  knownFault('a retry skips the update of a MikroORM entity', {
-    observe: () => notesAfter('mikroorm', 'flushedEntity'),
-    wrong: ['old'],
-    right: ['new'],
-  });
-
-  knownFault('a retry skips the update of a Sequelize instance', {
-    observe: () => notesAfter('sequelize', 'savedInstance'),
-    wrong: ['old'],
-    right: ['new'],
-  });
-
-  knownFault('a rolled-back id from bulkCreate changes another row', {
-    observe: () => notesAfter('sequelize', 'bulkIds'),
-    wrong: ['mine'],
-    right: ['mine', 'other'],
   });
 });

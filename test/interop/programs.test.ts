@@ -20,7 +20,6 @@ import { interoperabilityRequired } from './peers.ts';
 /* Programs that others wrote, as their registries have them. */
 
 const root = directoryForFile('programs');
-const build = fileURLToPath(new URL('../../dist', import.meta.url));
 cpSync(fileURLToPath(new URL('programs', import.meta.url)), root, { recursive: true });
 
 const PACKAGES = [
@@ -28,6 +27,8 @@ const PACKAGES = [
   'kysely@0.29.10',
   '@mikro-orm/sql@7.2.5',
   '@libsql/client@0.18.0',
+  'knex@3.3.0',
+  'objection@4.4.3',
 ];
 const PIP = ['python3', '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check'];
 const installed = await Promise.all([
@@ -77,10 +78,9 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
     expect(await runCommand(['python3', join(root, 'turso.py'), url], { env })).toEqual(succeeded);
   });
 
-  test.for(['shared', 'isolated'])('TypeORM loses no rows with %s connections', async (kind) => {
-    const command = [process.execPath, join(root, 'typeorm.mjs'), node.address, build, kind];
-    const output = kind === 'shared' ? expect.stringContaining('isolateTransactions') : '';
-    expect(await runCommand(command)).toEqual({ code: 0, output });
+  test.for(['default', 'explicit'])('TypeORM loses no rows with %s isolation', async (kind) => {
+    const command = [process.execPath, join(root, 'typeorm.mjs'), node.address, kind];
+    expect(await runCommand(command)).toEqual(succeeded);
   });
 
   test.concurrent.for(['prisma', 'sequelize', 'mikroorm'])(
@@ -103,6 +103,11 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
 
   test.for(['http', 'ws'])("BEGIN CONCURRENT with libSQL's clients over %s", async (scheme) => {
     const command = [process.execPath, join(root, 'hrana.mjs'), new URL(url).host, scheme];
+    expect(await runCommand(command)).toEqual(succeeded);
+  });
+
+  test('Objection recognises each violated constraint', async () => {
+    const command = [process.execPath, join(root, 'objection.mjs'), node.address];
     expect(await runCommand(command)).toEqual(succeeded);
   });
 

@@ -13,6 +13,7 @@ import { sqlite3 } from '../../src/adapters/sqlite3/index.ts';
 import { typeormDriver } from '../../src/adapters/typeorm/index.ts';
 import type { Database } from '../../src/client/index.ts';
 import { quorateErrorOf } from '../../src/common/base/index.ts';
+import { runnerConnection } from '../support/adapters/typeorm-connection.ts';
 import { attempt } from './comparison.ts';
 import { Stack } from './stack.ts';
 
@@ -68,7 +69,7 @@ const NOT_PIPELINED: Record<string, Reading> = {
     decide(await all(PAYMENTS));
   },
   async TypeORM(database, decide) {
-    const driver = await typeormDriver({ database }).openDatabaseAsync();
+    const driver = await runnerConnection(typeormDriver({ database }));
     await driver.runAsync('begin');
     const result = await (await driver.prepareAsync(PAYMENTS)).executeAsync([]);
     decide(await result.getAllAsync());

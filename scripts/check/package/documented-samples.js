@@ -114,9 +114,23 @@ const PROJECTS = {
   },
 };
 
-/** Saves the set-up of an ORM as `db.ts`, which `use` imports to write a `NOTE`. */
+const firstBlockOf = (orm) => blocks(`docs/integrations/${orm}.md`, 'ts')[0];
+
+/** The helper `transaction`, which a page adds to its set-up. */
+const retriesOf = (orm) =>
+  blocks(`docs/integrations/${orm}.md#retry-after-a-failover`, 'ts').join('');
+
+/** For that helper. The sample of the set-up uses it. */
+const afterSetUp = (orm) => ({
+  files: PROJECTS[orm],
+  before: firstBlockOf(orm),
+  after: 'await database.close();',
+});
+
+/** Saves the set-up of an ORM and its helper as `db.ts`, which `use` imports to write a `NOTE`. */
 const setUp = (orm, use) => ({
   file: 'db.ts',
+  after: retriesOf(orm),
   files: {
     ...PROJECTS[orm],
     'sample.ts': `import { database, db, transaction } from './db.js'; ${NOTE} ${use} await database.close();`,
@@ -126,7 +140,7 @@ const setUp = (orm, use) => ({
 /** Returns a reader's files once the set-up of an ORM is saved. */
 const projectOf = (orm) => ({
   ...PROJECTS[orm],
-  'db.ts': blocks(`docs/integrations/${orm}.md`, 'ts')[0],
+  'db.ts': firstBlockOf(orm),
 });
 
 /** For a sample that imports the set-up of an ORM, and leaves its database open. */
@@ -381,9 +395,8 @@ const SURROUNDINGS = {
   knex: setUp('knex', "await transaction((trx) => trx('note').insert(NOTE));"),
   'knex-objection': besideSetUp(
     'knex',
-    `import { transaction } from './db.js';
-    class Note extends Model { static tableName = 'note'; }
-    await transaction((trx) => Note.query(trx).insertAndFetch(NOTE));
+    `class Note extends Model { static tableName = 'note'; }
+    await db.transaction((trx) => Note.query(trx).insertAndFetch(NOTE));
     await db.destroy();`,
   ),
   prisma: {
@@ -396,6 +409,9 @@ const SURROUNDINGS = {
     "await transaction((transaction) => db.query('select id from note', { transaction }));",
   ),
   typeorm: setUp('typeorm', "await transaction((manager) => manager.save('Note', NOTE));"),
+  'knex-retry-after-a-failover': afterSetUp('knex'),
+  'sequelize-retry-after-a-failover': afterSetUp('sequelize'),
+  'typeorm-retry-after-a-failover': afterSetUp('typeorm'),
   'drizzle-read-and-write': { files: projectOf('drizzle') },
   'knex-read-and-write': { files: projectOf('knex') },
   'kysely-read-and-write': { files: projectOf('kysely') },
@@ -406,6 +422,7 @@ const SURROUNDINGS = {
     files: MIGRATION,
     // Of two overlapping transactions, the one that fails leaves nothing behind.
     after: `import { NestFactory } from '@nestjs/core';
+      import { DataSource } from 'typeorm';
       const app = await NestFactory.createApplicationContext(DatabaseModule, { logger: false });
       const source = app.get(DataSource);
       const write = (text: string) => source.transaction(async (manager) => {

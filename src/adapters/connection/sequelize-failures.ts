@@ -1,11 +1,10 @@
 // Makes a failed transaction of Sequelize 6 leave nothing behind: no write, hook, id or connection.
-import { Attempt } from '../../client/index.ts';
 import { QuorateError, quorateErrorOf, sharedValue } from '../../common/base/index.ts';
+import { insertedInstances } from './sequelize-instances.ts';
 import type { Query, Sequelize, Transaction } from './sequelize-types.ts';
 
 /** A transaction with all its savepoints. */
 interface Watched {
-  readonly attempt: Attempt | undefined;
   readonly running: Set<Promise<unknown>>;
   /** Each clears the generated id of one instance. */
   readonly undo: (() => void)[];
@@ -28,8 +27,8 @@ export function watchFailures(sequelize: Sequelize): void {
   connectionManager.destroyConnection = (connection) =>
     connectionManager.releaseConnection(connection);
   dialect.Query = class Query extends dialect.Query {
-    override run(...args: unknown[]): Promise<unknown> {
-      return runWatched(this, () => super.run(...args));
+    override run(sql: string, parameters?: unknown): Promise<unknown> {
+      return runWatched(this, () => super.run(sql, parameters));
     }
   };
 }
@@ -84,7 +83,6 @@ function watchControl(sequelize: Sequelize, ending: WeakSet<Transaction>): void 
     if (parent) outer?.savepoints.set(transaction, outer.undo.length);
     else
       watched.set(connection, {
-        attempt: Attempt.current(),
         running: new Set(),
         undo: [],
         savepoints: new Map(),
@@ -116,16 +114,14 @@ function clearIds(transaction: Transaction): void {
   for (const clear of undo.splice(savepoints?.get(transaction) ?? 0).reverse()) clear();
 }
 
-function rememberInsert({ instance, model, options }: Query, state: Watched): void {
-  if (options.type !== 'INSERT' || !instance?.isNewRecord) return;
-  // Otherwise the retry's `save()` would succeed without inserting anything.
-  state.attempt?.beforeRetry(() => {
-    instance.isNewRecord = true;
-  });
+function rememberInsert(query: Query, state: Watched): void {
+  const { model } = query;
   const key = model?.autoIncrementAttribute;
   if (!key || !(key in model.rawAttributes)) return;
-  const before = instance.dataValues[key] ?? null;
-  state.undo.push(() => {
-    instance.dataValues[key] = before;
-  });
+  for (const instance of insertedInstances(query)) {
+    const before = instance.dataValues[key] ?? null;
+    state.undo.push(() => {
+      instance.dataValues[key] = before;
+    });
+  }
 }

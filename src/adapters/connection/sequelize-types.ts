@@ -6,11 +6,30 @@ export interface Sequelize {
     'destroyConnection' | 'releaseConnection',
     (connection: object) => unknown
   >;
-  getQueryInterface(): Record<
-    'startTransaction' | 'commitTransaction' | 'rollbackTransaction',
-    Control
-  >;
+  getQueryInterface(): QueryInterface;
   transaction(...args: unknown[]): unknown;
+}
+
+/** The static members of the class `Sequelize`, which all its instances share. */
+export interface Library {
+  readonly Model: { readonly prototype: Record<string, InstanceMethod> };
+  readonly Utils: {
+    /** Copies plain objects and arrays, and keeps other objects. */
+    cloneDeep(values: Values): Values;
+    /** Makes the record of a statement from the `dataValues` of an instance. */
+    mapValueFieldNames(dataValues: Values, ...rest: unknown[]): Values;
+  };
+}
+
+export type Values = Record<string, unknown>;
+
+type InstanceMethod = (this: Instance, ...args: unknown[]) => unknown;
+
+interface QueryInterface {
+  startTransaction: Control;
+  commitTransaction: Control;
+  rollbackTransaction: Control;
+  bulkInsert(table: unknown, records: Values[], options?: object, ...rest: unknown[]): unknown;
 }
 
 type Control = (transaction: Transaction, options: unknown) => Promise<unknown>;
@@ -27,23 +46,41 @@ export interface Transaction {
 
 export interface Model {
   readonly autoIncrementAttribute: string | null;
-  readonly rawAttributes: object;
+  readonly rawAttributes: Readonly<Record<string, Attribute>>;
+}
+
+export interface Attribute {
+  readonly fieldName: string;
+  /** The name of its column. */
+  readonly field: string;
+  readonly primaryKey?: boolean;
+  readonly autoIncrement?: boolean;
+  readonly defaultValue?: unknown;
 }
 
 export interface Instance {
-  readonly dataValues: Record<string, unknown>;
+  readonly sequelize: object;
+  dataValues: Values;
+  _previousDataValues: Values;
+  _changed: Set<string>;
   isNewRecord: boolean;
 }
 
 export interface Query {
+  readonly connection: object;
   readonly model?: Model;
   readonly instance?: Instance;
   readonly options: {
     readonly type: string;
     readonly transaction?: Transaction | null;
     readonly completesTransaction?: boolean;
+    readonly ignoreDuplicates?: boolean;
+    readonly updateOnDuplicate?: readonly string[];
+    /** The instances of a `bulkCreate`, which Quorate adds. */
+    readonly quorateInstances?: readonly Instance[];
   };
-  run(...args: unknown[]): Promise<unknown>;
+  run(sql: string, parameters?: unknown): Promise<unknown>;
+  getDatabaseMethod(): string;
   getInsertIdField(): string;
   _handleQueryResponse(statement: object, ...rest: unknown[]): unknown;
 }

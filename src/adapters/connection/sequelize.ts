@@ -1,7 +1,10 @@
+import { Attempt } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { requireMethods } from './required-methods.ts';
 import { isWatched, watchFailures } from './sequelize-failures.ts';
-import type { Model, Sequelize } from './sequelize-types.ts';
+import { watchInstances } from './sequelize-instances.ts';
+import { returnStoredKeys } from './sequelize-keys.ts';
+import type { Library, Model, Sequelize } from './sequelize-types.ts';
 
 /** Makes a Sequelize 6 fit for retries and concurrent transactions. Leaves any other ORM alone. */
 export function adaptSequelize(orm: object): void {
@@ -10,8 +13,14 @@ export function adaptSequelize(orm: object): void {
   requireMethods("Sequelize's QueryInterface", orm.getQueryInterface(), [
     'startTransaction',
     'rollbackTransaction',
+    'bulkInsert',
   ]);
   requireMethods("Sequelize's ConnectionManager", orm.connectionManager, ['releaseConnection']);
+  const library = orm.constructor as typeof orm.constructor & Library;
+  requireMethods("Sequelize's Model", library.Model?.prototype, ['_initValues']);
+  requireMethods("Sequelize's Utils", library.Utils, ['cloneDeep', 'mapValueFieldNames']);
+  watchInstances(orm, library);
+  returnStoredKeys(orm);
   watchFailures(orm);
   leaveHiddenRowidsUnread(orm);
 }
@@ -20,12 +29,31 @@ function isSequelize6(orm: Partial<Sequelize>): orm is Sequelize {
   return orm.getQueryInterface?.().commitTransaction !== undefined;
 }
 
-/** Throws for a connection to which Sequelize 6 has given the `uuid` of a transaction, unless its hooks are safe. */
+/** Throws for a connection of a transaction of Sequelize 6, unless its hooks are safe. */
 export function requireWatchedSequelize(connection: object): void {
-  if (!('uuid' in connection) || isWatched(connection)) return;
-  throw new QuorateError(
+  if (isOfUnwatchedTransaction(connection))
+    throw unwatched(
+      'run its afterCommit hooks even after a conflict has rolled a concurrent transaction back',
+    );
+}
+
+/** Keeps `retryTransaction` from repeating a transaction of a Sequelize 6 whose instances would not be restored. */
+export function refuseRetryOfUnwatchedSequelize(connection: object): void {
+  if (!isOfUnwatchedTransaction(connection)) return;
+  Attempt.current()?.beforeRetry(() => {
+    throw unwatched('skip the updates that it considers saved, if the transaction ran again');
+  });
+}
+
+/** Sequelize 6 gives a connection the `uuid` of its transaction. */
+function isOfUnwatchedTransaction(connection: object): boolean {
+  return 'uuid' in connection && !isWatched(connection);
+}
+
+function unwatched(fault: string): QuorateError {
+  return new QuorateError(
     'INVALID_ARGUMENT',
-    'Sequelize would run its afterCommit hooks even after a conflict has rolled a concurrent transaction back: call watchTransactions(sequelize) from quorate/sqlite3 first',
+    `Sequelize would ${fault}: create it with sequelizeOptions from quorate/sequelize, or pass it to watchTransactions from quorate/sqlite3`,
     { outcome: 'rolled-back' },
   );
 }

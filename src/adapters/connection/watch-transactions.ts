@@ -1,20 +1,23 @@
 import { Attempt, watchMethod } from '../../client/index.ts';
-import { pause, QuorateError } from '../../common/base/index.ts';
+import { pause, QuorateError, sharedValue } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
+import { watchFlushes } from './mikro-orm.ts';
 import { adaptSequelize } from './sequelize.ts';
 
 /** The methods by which Prisma, MikroORM and Sequelize run a callback in a transaction. */
 const METHODS = ['$transaction', 'transactional', 'transaction'];
+
+const watched = sharedValue('watched-orms', () => new WeakSet<object>());
 
 interface Prisma {
   $transaction(...args: unknown[]): unknown;
 }
 
 /**
- * Shows Quorate the callbacks of an ORM's transactions. If a callback awaits a write outside its transaction by mistake,
- * both then fail with TX_DEADLOCK, and the write does not commit alone. Returns `orm`, which is a `PrismaClient`, a
- * `Sequelize`, or MikroORM's `em.getConnection()`.
- * @example const prisma = watchTransactions(new PrismaClient({ adapter }));
+ * Does for an ORM that you have set up yourself what `prismaClient`, `sequelizeOptions` and `mikroOrmDriver` include. It
+ * makes retries safe, and a callback that awaits a write outside its transaction fail with TX_DEADLOCK. Returns `orm`, which
+ * is a `PrismaClient`, a `Sequelize`, or MikroORM's `em.getConnection()`.
+ * @example const sequelize = watchTransactions(application.sequelize);
  */
 export function watchTransactions<T extends object>(orm: T): T {
   const name = METHODS.find((each) => each in orm);
@@ -22,9 +25,12 @@ export function watchTransactions<T extends object>(orm: T): T {
     const text = "expected a PrismaClient, a Sequelize, or MikroORM's em.getConnection()";
     throw new QuorateError('INVALID_ARGUMENT', text);
   }
+  if (watched.has(orm)) return orm;
   adaptSequelize(orm);
   watchMethod(orm, name);
   if (name === '$transaction') separateBatches(orm as Prisma);
+  if (name === 'transactional') watchFlushes(orm);
+  watched.add(orm);
   return orm;
 }
 

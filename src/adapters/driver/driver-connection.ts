@@ -117,6 +117,11 @@ export class DriverConnection {
     });
   }
 
+  /** Returns the rows of a write as plain objects, and undoes it. */
+  runAndRollBack(sql: string, values: readonly unknown[]): Promise<unknown[]> {
+    return this.#connection.runAndRollBack(sql, values);
+  }
+
   /** Yields the rows of a statement for which `isStreamable` is true, as plain objects. */
   async *stream<R>(sql: string, values: readonly unknown[]): AsyncGenerator<R, undefined> {
     this.#opened.reportBusy?.(true);

@@ -46,7 +46,8 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
     constructor(config: Knex.Config) {
       // Knex creates a pool only if the configuration has connection settings, so pass dummy ones. They name a file that
       // cannot be created, because `knex(db.client.config)` would open it with the package `sqlite3` and write there.
-      const connection = { filename: 'quorate is not a directory/unused' };
+      const options = { readonly: isReadOnly(config) };
+      const connection = { filename: 'quorate is not a directory/unused', options };
       super({ useNullAsDefault: true, ...config, client: 'sqlite3', connection });
     }
 
@@ -56,7 +57,7 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
     }
 
     override async acquireRawConnection(): Promise<KnexConnection> {
-      return new KnexConnection(settings);
+      return new KnexConnection({ ...settings, isReadOnly: isReadOnly(this.config) });
     }
 
     override async destroyRawConnection(connection: KnexConnection): Promise<void> {
@@ -132,6 +133,11 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
   watchMethod(Client_SQLite3.prototype, 'transaction');
   rejectFailedCommits(Client_SQLite3);
   return Client_SQLite3;
+}
+
+/** Reads the setting of Knex's `better-sqlite3` client. */
+function isReadOnly({ connection }: Knex.Config): boolean {
+  return Boolean(Object(connection).options?.readonly);
 }
 
 function beginOf(config: Knex.TransactionConfig & { readonly retries?: number } = {}): string {

@@ -25,6 +25,17 @@ async function open(config: Knex.Config = {}): Promise<Knex> {
 
 const names = (db: Knex) => db('person').orderBy('id').pluck('name');
 
+test('readonly refuses writes, inside and outside of transactions', async () => {
+  const db = await open({ connection: { filename: 'app.db', options: { readonly: true } } });
+  await database.execute("insert into person (name) values ('Ada')");
+  const refused = { code: 'SQLITE_READONLY' };
+  await expect(db('person').del()).rejects.toMatchObject(refused);
+  await expect(db.schema.dropTable('pet')).rejects.toMatchObject(refused);
+  await expect(db.transaction((trx) => trx('person').del())).rejects.toMatchObject(refused);
+  expect([await names(db), await db.transaction(names)]).toEqual([['Ada'], ['Ada']]);
+  await db.destroy();
+});
+
 test('results have the form of the dialect for better-sqlite3', async () => {
   const db = await open();
   expect(await db('person').insert({ name: 'Ada' })).toEqual([1]);

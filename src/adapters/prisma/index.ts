@@ -5,6 +5,7 @@
 
 export type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 export { watchTransactions } from '../connection/watch-transactions.ts';
+export { prismaClient } from './client.ts';
 export { PrismaQuorate, type PrismaQuorateOptions } from './factory.ts';
 export type {
   AdapterInfo,

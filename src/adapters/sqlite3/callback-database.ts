@@ -2,7 +2,12 @@ import { EventEmitter } from 'node:events';
 import { QuorateError } from '../../common/base/index.ts';
 import { type Callback, callbackOf, notify } from '../callbacks/arguments.ts';
 import { Statement } from '../callbacks/callback-statement.ts';
-import { requireWatchedSequelize } from '../connection/index.ts';
+import type { Parameters } from '../connection/index.ts';
+import {
+  refuseRetryOfUnwatchedSequelize,
+  requireWatchedSequelize,
+} from '../connection/sequelize.ts';
+import { RUN_AND_ROLL_BACK } from '../connection/sequelize-keys.ts';
 import { Backup } from './backup.ts';
 import type { Sqlite3Settings } from './package-defaults.ts';
 import { Sqlite3Connection } from './sqlite3-connection.ts';
@@ -139,7 +144,17 @@ export class CallbackDatabase extends EventEmitter implements Sqlite3Database {
     return this;
   }
 
+  [RUN_AND_ROLL_BACK](sql: string, parameters: Parameters = []): Promise<unknown[]> {
+    const connection = this.#connection;
+    return new Promise((resolve, reject) => {
+      connection.queue.enqueue(() =>
+        connection.runAndRollBack(sql, parameters).then(resolve, reject),
+      );
+    });
+  }
+
   #statement(sql: string): Statement<this> {
+    refuseRetryOfUnwatchedSequelize(this);
     return new Statement(this.#connection, this, sql);
   }
 }

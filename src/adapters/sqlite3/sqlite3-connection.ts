@@ -94,6 +94,11 @@ export class Sqlite3Connection implements StatementHost {
     };
   }
 
+  async runAndRollBack(text: string, parameters: Parameters): Promise<unknown[]> {
+    const rows = await this.#open().runAndRollBack(...(await this.#bound(text, parameters)));
+    return rows.map((row) => this.#row(row));
+  }
+
   /**
    * Returns the first statement and its values. The package ignores any further statements, and Sequelize relies on it:
    * `truncate({ restartIdentity: true })` sends a second one that is not valid.

@@ -1,6 +1,5 @@
-import { warnOfAdapter } from '../../client/index.ts';
-import { shareClass } from '../../common/base/index.ts';
-import { typeormValue } from '../../common/sql/index.ts';
+import { QuorateError, shareClass } from '../../common/base/index.ts';
+import { classify, typeormValue } from '../../common/sql/index.ts';
 import {
   AdapterConnection,
   type ConnectionSettings,
@@ -11,7 +10,7 @@ import type { ExpoDatabase, ExpoResult, ExpoStatement } from './expo-types.ts';
 import { executeWithIds } from './inserted-ids.ts';
 
 const NOT_ISOLATED =
-  'this DataSource runs all its transactions on one connection, so if two overlap, the writes of a failed one can be committed. Pass it to isolateTransactions of quorate/typeorm. With @nestjs/typeorm, do that in dataSourceFactory (docs/integrations/typeorm.md#nestjs)';
+  "this DataSource would run all its transactions on one connection, so that one request's rollback undoes the writes of others. Quorate could not prevent that, because it does not import the same copy of typeorm as the application. Install a single copy beside Quorate, or pass the DataSource to isolateTransactions of quorate/typeorm";
 
 /** The only statement of `DataSource.initialize()`. It sets what a new connection has anyway. */
 const KEYS_ON = 'PRAGMA foreign_keys = ON';
@@ -21,7 +20,6 @@ interface Source {
   /** Those with a running statement, a transaction or a setting. Applications need not release the others. */
   readonly inUse: Set<AdapterConnection>;
   isDestroyed: boolean;
-  hasWarned: boolean;
 }
 
 /** Follows the statements of the connection of one `QueryRunner`. */
@@ -42,7 +40,7 @@ export class ExpoConnection implements ExpoDatabase {
 
   constructor(
     settings: ConnectionSettings,
-    source: Source = { inUse: new Set(), isDestroyed: false, hasWarned: false },
+    source: Source = { inUse: new Set(), isDestroyed: false },
     hooks?: StatementHooks,
   ) {
     this.#settings = settings;
@@ -83,14 +81,10 @@ export class ExpoConnection implements ExpoDatabase {
     await Promise.all([...this.#source.inUse].map((connection) => connection.release('destroy()')));
   }
 
-  /** An overlap cannot be refused, since TypeORM sends the same savepoint for it as for a nested transaction. */
-  #warnOfSharing(): void {
-    if (this.#source.hasWarned) return;
-    this.#source.hasWarned = true;
-    warnOfAdapter(this.#settings.database, NOT_ISOLATED);
-  }
-
   async #execute(sql: string, values: readonly unknown[] = []): Promise<ExpoResult> {
+    // An overlap cannot be refused later, since TypeORM sends the same savepoint for it as for a nested transaction.
+    if (this.#hooks === undefined && classify(sql).kind === 'begin')
+      throw new QuorateError('INVALID_ARGUMENT', NOT_ISOLATED, { outcome: 'rolled-back' });
     const connection = this.#connection;
     if (this.#source.isDestroyed) await connection.release('destroy()');
     this.#source.inUse.add(connection);
@@ -101,10 +95,9 @@ export class ExpoConnection implements ExpoDatabase {
     };
     try {
       const stored = spreadParameters(sql, values).map(typeormValue);
-      const { rowsAffected: changes, rows, ids } = await executeWithIds(admitted, sql, stored);
+      const { rowsAffected: changes, rows, raw } = await executeWithIds(admitted, sql, stored);
       this.#hooks?.succeeded(sql);
-      if (this.#hooks === undefined && connection.inTransaction) this.#warnOfSharing();
-      return { changes, lastInsertRowId: ids, getAllAsync: async () => rows };
+      return { changes, lastInsertRowId: raw, getAllAsync: async () => rows };
     } catch (error) {
       this.#hooks?.failed(sql, error);
       throw error;

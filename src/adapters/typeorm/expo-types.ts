@@ -1,7 +1,10 @@
 export interface ExpoResult {
   readonly changes: number;
-  /** Id of the last inserted row, or an array with a number for each row if their ids are not consecutive. */
-  readonly lastInsertRowId: number | number[] | undefined;
+  /**
+   * What TypeORM returns for an INSERT: the id of the last row, an array with a number for each row if their ids are not
+   * consecutive, or the rows of its RETURNING clause.
+   */
+  readonly lastInsertRowId: number | unknown[] | undefined;
   getAllAsync(): Promise<unknown[]>;
 }
 

@@ -5,6 +5,7 @@
 
 import type { Transactional } from '../../client/public.ts';
 import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
+import { isolateDataSources } from './data-sources.ts';
 import { ExpoConnection } from './expo-connection.ts';
 import type { ExpoDatabase } from './expo-types.ts';
 
@@ -36,9 +37,15 @@ export interface TypeormDriverConfig {
 }
 
 /**
- * Returns the `driver` for TypeORM on a Quorate database. `destroy()` leaves the database open.
- * @example isolateTransactions(new DataSource({ type: 'expo', database: 'app', driver: typeormDriver({ database }) }));
+ * Returns the `driver` for TypeORM on a Quorate database. Each transaction and `QueryRunner` has a connection of its own,
+ * as with PostgreSQL. `destroy()` leaves the database open.
+ * @example new DataSource({ type: 'expo', database: 'app', driver: typeormDriver({ database }), entities });
  */
 export function typeormDriver(config: TypeormDriverConfig): TypeormDriver {
-  return { openDatabaseAsync: async () => new ExpoConnection(config) };
+  return {
+    async openDatabaseAsync() {
+      await isolateDataSources();
+      return new ExpoConnection(config);
+    },
+  };
 }

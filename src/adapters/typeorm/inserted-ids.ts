@@ -7,6 +7,7 @@ import {
   wordsOf,
 } from '../../common/sql/index.ts';
 import type { AdapterConnection, AdapterResult } from '../connection/index.ts';
+import { withStoredIds } from '../connection/stored-ids.ts';
 
 const IDS = 'RETURNING rowid AS "id"';
 
@@ -17,7 +18,8 @@ const IDS = 'RETURNING rowid AS "id"';
 type LastIds = number | number[] | undefined;
 
 interface ResultWithIds extends Pick<AdapterResult<unknown>, 'rows' | 'rowsAffected'> {
-  readonly ids: LastIds;
+  /** What TypeORM returns for an INSERT, in place of its rows. */
+  readonly raw: LastIds | unknown[];
 }
 
 /** `connection` is called for each statement that this takes, and throws if the transaction has failed meanwhile. */
@@ -28,8 +30,10 @@ export async function executeWithIds(
 ): Promise<ResultWithIds> {
   const found = await upserted(connection, sql, values);
   if (found !== undefined) return found;
-  const { rows, rowsAffected, lastInsertRowid: id } = await connection().execute(sql, values);
-  return { rows, rowsAffected, ids: id === undefined ? undefined : Number(id) };
+  const result = await connection().execute(sql, values);
+  const { columns, rows, rowsAffected, lastInsertRowid: id } = result;
+  if (columns.length > 0) return { rows, rowsAffected, raw: rows };
+  return { rows, rowsAffected, raw: id === undefined ? undefined : Number(id) };
 }
 
 /**
@@ -47,7 +51,7 @@ async function upserted(
   try {
     result = await connection().execute<{ readonly id: number }>(`${sql} ${IDS}`, values);
   } catch (error) {
-    // The table has no rowid, or the INSERT already has a RETURNING clause. The caller then runs the INSERT unchanged.
+    // The table has no rowid, or the INSERT does not end where a clause can be added. The caller then runs the INSERT unchanged.
     if (/no such column: rowid|syntax error/.test(String(error))) return undefined;
     throw error;
   }
@@ -55,12 +59,13 @@ async function upserted(
   if (rows.length < found.rows) {
     // RETURNING omits rows that ON CONFLICT skipped. To get their ids, run an upsert that skips none and roll it back.
     const finding = `${found.insert} ON CONFLICT DO UPDATE SET rowid = rowid ${IDS}`;
-    rows = await connection()
+    const existing = await connection()
       .runAndRollBack<{ readonly id: number }>(finding, values)
       .catch(() => []);
+    rows = withStoredIds(existing, rows, 'id');
   }
   const ids = rows.length === found.rows ? lastIds(rows.map(({ id }) => id)) : undefined;
-  return { rows: [], rowsAffected: result.rowsAffected, ids };
+  return { rows: [], rowsAffected: result.rowsAffected, raw: ids };
 }
 
 /** TypeORM has no use for hidden row ids, and reading them would make all concurrent inserts into their table conflict. */
@@ -70,13 +75,14 @@ async function wouldShowHiddenRowids(connection: AdapterConnection, sql: string)
   return rows.length > 0;
 }
 
-/** Returns an upsert's SQL before ON CONFLICT, and its number of VALUES rows; undefined if it lacks either. */
+/** Returns an upsert's SQL before ON CONFLICT, and its number of VALUES rows; undefined if it lacks either, or returns rows. */
 function upsertOf(sql: string): { readonly insert: string; readonly rows: number } | undefined {
   if (!sql.startsWith('INSERT INTO') || !/conflict/i.test(sql)) return undefined;
   const words = wordsOf(sql);
   const values = findOutside(words, ['values']);
   const on = findOutside(words, ['on'], values + 1);
   if (values < 0 || !isAt(words, on, 'on', 'conflict')) return undefined;
+  if (findOutside(words, ['returning'], on) >= 0) return undefined;
   const rows = partsOf(words.slice(values + 1, on)).length;
   return rows === 0 ? undefined : { insert: sql.slice(0, words[on].start), rows };
 }

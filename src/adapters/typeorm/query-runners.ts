@@ -34,6 +34,7 @@ interface Manager extends Merger {
 }
 
 interface QueryRunner extends TransactionControl, EventSource {
+  isReleased: boolean;
   connect(): Promise<unknown>;
   release(): Promise<void>;
 }
@@ -46,6 +47,7 @@ const runners = new WeakMap<
 /**
  * Gives each transaction of a `DataSource` its own connection, as TypeORM does for PostgreSQL. For SQLite it shares one,
  * so that one request's rollback undoes the writes of others. Returns `source`, whose `driver` must be `typeormDriver`.
+ * `initialize()` does this by itself, so call it only if Quorate cannot import your copy of TypeORM, as with a fork.
  * @example isolateTransactions(new DataSource({ type: 'expo', database: 'app', driver: typeormDriver({ database }) }));
  */
 export function isolateTransactions<T extends { readonly driver: object }>(source: T): T {
@@ -94,6 +96,8 @@ function isolated(runner: QueryRunner, driver: Driver): QueryRunner {
     return connection;
   };
   runner.release = async () => {
+    // As with PostgreSQL, TypeORM now refuses the queries of a branch that is still running.
+    runner.isReleased = true;
     await release();
     await connection?.reset().catch((error: unknown) => {
       keys.rolledBack();

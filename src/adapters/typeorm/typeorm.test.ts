@@ -2,12 +2,13 @@ import { expect, test, vi } from 'vitest';
 import { isolateTransactions, typeormDriver } from '../../../dist/adapters/typeorm/index.js';
 import { connect, defineMigrations, sqlMigration } from '../../../dist/index.js';
 import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
+import { runnerConnection } from '../../../test/support/adapters/typeorm-connection.ts';
 
 const { node, access } = await nodeForFile();
 
 test('the driver handles the calls that TypeORM makes', async () => {
   const database = node.database('app');
-  const driver = await typeormDriver({ database }).openDatabaseAsync();
+  const driver = await runnerConnection(typeormDriver({ database }));
   const run = async (sql: string, ...parameters: unknown[]) => {
     const statement = await driver.prepareAsync(sql);
     const { changes, lastInsertRowId, getAllAsync } = await statement.executeAsync(parameters);
@@ -46,7 +47,7 @@ test('the driver handles the calls that TypeORM makes', async () => {
 test('a migration holds a connection to the leader only while foreign keys are off', async () => {
   const database = node.database('held');
   const connection = vi.spyOn(database, 'connection');
-  const driver = await typeormDriver({ database }).openDatabaseAsync();
+  const driver = await runnerConnection(typeormDriver({ database }));
   await driver.runAsync('PRAGMA foreign_keys = OFF');
   const held = await connection.mock.results[0].value;
   expect(held.closed).toBe(false);
@@ -62,11 +63,11 @@ test('an upsert returns the ids of existing rows', async () => {
     create trigger changed after update on t begin insert into log (k) values (new.k); end;
     create table w (k text primary key, v) without rowid;
     insert into log values (70, ''); insert into t values (3, 'a', 0), (5, 'b', 0), (6, 'c', 0)`);
-  const driver = await typeormDriver({ database }).openDatabaseAsync();
+  const driver = await runnerConnection(typeormDriver({ database }));
   const run = async (sql: string, ...parameters: unknown[]) =>
     (await driver.prepareAsync(sql)).executeAsync(parameters);
   /** As TypeORM counts them. */
-  const idsOf = async (rows: string[], conflict: string, ...more: unknown[]) => {
+  const idsOf = async (rows: (string | null)[], conflict: string, ...more: unknown[]) => {
     const values = rows.map(() => "(?, (SELECT 'x)' || 1))").join(', ');
     const { lastInsertRowId: last, changes } = await run(
       `INSERT INTO "t"("k", "v") VALUES ${values} ${conflict}`,
@@ -75,7 +76,7 @@ test('an upsert returns the ids of existing rows', async () => {
     );
     const ids = rows.map((_, i) => {
       const raw = Array.isArray(last) ? last[i] : last;
-      return raw === undefined ? undefined : raw - rows.length + i + 1;
+      return raw === undefined ? undefined : Number(raw) - rows.length + i + 1;
     });
     return [changes, ...ids];
   };
@@ -101,6 +102,12 @@ test('an upsert returns the ids of existing rows', async () => {
   const [, a, fresh] = await idsOf(['a', 'new'], nothing);
   expect(a).toBe(3);
   expect((await database.query("select id from t where k = 'new'"))[0].id).toBe(fresh);
+  // Nothing is unique in a row with NULL, so looking for the skipped row inserts it once more.
+  const [, unnamed, skipped] = await idsOf([null, 'b'], nothing);
+  expect(skipped).toBe(5);
+  expect(await database.query('delete from t where k is null returning id')).toEqual([
+    { id: unnamed },
+  ]);
   const into = "INSERT INTO w VALUES ('a', 1) ON CONFLICT DO NOTHING";
   expect([(await run(into)).changes, (await run(into)).changes]).toEqual([1, 0]);
   expect(await database.query('select id, k from t')).toHaveLength(4);
@@ -116,16 +123,10 @@ test('a Date is written as TypeORM writes it in entities', async () => {
   await driver.closeAsync();
 });
 
-test('a DataSource without isolation gets one warning, at its first transaction', async () => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+test('a DataSource that could not be isolated refuses a transaction, and runs other statements', async () => {
   const driver = await typeormDriver({ database: node.database('shared') }).openDatabaseAsync();
+  await expect(driver.runAsync('BEGIN TRANSACTION')).rejects.toThrow('isolateTransactions');
   await driver.runAsync('create table invoice (cents)');
-  expect(warn).not.toHaveBeenCalled();
-  for (const sql of ['BEGIN', 'COMMIT', 'BEGIN', 'ROLLBACK']) await driver.runAsync(sql);
-  expect(warn.mock.calls.map(([text]) => text)).toEqual([
-    expect.stringContaining('isolateTransactions'),
-  ]);
-  warn.mockRestore();
 });
 
 test('a DataSource is initialized while its migration waits for an older instance', async () => {

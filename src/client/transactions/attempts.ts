@@ -14,7 +14,13 @@ interface BegunTransaction {
   readonly pausedMs?: number;
 }
 
-const current = sharedValue('attempt', () => new AsyncLocalStorage<Attempt | undefined>());
+interface Context {
+  readonly attempt: Attempt;
+  /** Whether the code runs in the callback of one of the attempt's transactions. */
+  readonly isInCallback: boolean;
+}
+
+const current = sharedValue('attempt', () => new AsyncLocalStorage<Context>());
 
 /** One run of a function that begins a transaction. No ORM passes anything on, so it is found by async context. */
 export class Attempt {
@@ -30,13 +36,20 @@ export class Attempt {
 
   /** Returns the attempt to which a transaction that begins now belongs. A timer may keep a context beyond its end. */
   static current(): Attempt | undefined {
-    const attempt = current.getStore();
+    return current.getStore()?.isInCallback ? undefined : Attempt.enclosing();
+  }
+
+  /** Returns the attempt whose function is running, also inside the callback of its transaction. */
+  static enclosing(): Attempt | undefined {
+    const attempt = current.getStore()?.attempt;
     return attempt === undefined || attempt.isOver ? undefined : attempt;
   }
 
   /** Runs a transaction's callback. The transactions that it begins are its side effects, and belong to no attempt. */
   static leave<T>(callback: () => T): T {
-    return current.getStore() === undefined ? callback() : current.run(undefined, callback);
+    const attempt = current.getStore()?.attempt;
+    if (attempt === undefined) return callback();
+    return current.run({ attempt, isInCallback: true }, callback);
   }
 
   get isOver(): boolean {
@@ -46,7 +59,7 @@ export class Attempt {
   async run<T>(work: () => PromiseLike<T>): Promise<T> {
     try {
       // A query builder starts only when it is awaited, so that must happen in the context.
-      return await current.run(this, async () => await work());
+      return await current.run({ attempt: this, isInCallback: false }, async () => await work());
     } finally {
       this.#isOver = true;
     }
@@ -62,14 +75,14 @@ export class Attempt {
     this.#outer?.add(beginning);
   }
 
-  /** Registers how to restore an ORM's object that this attempt has changed, in case the function runs again. */
+  /** Registers how to restore an ORM's object that this attempt has changed, in case the function runs again. It may throw. */
   beforeRetry(reset: () => void): void {
     this.#resets.push(reset);
     this.#outer?.beforeRetry(reset);
   }
 
   prepareRetry(): void {
-    for (const reset of this.#resets) reset();
+    for (const reset of this.#resets.toReversed()) reset();
   }
 
   /** False if no transaction was seen, since nothing is known of the function's effects then. */

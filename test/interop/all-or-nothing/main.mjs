@@ -3,13 +3,15 @@
 import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { postgres, quorate } from './engines.mjs';
+import * as mikroorm from './mikroorm.mjs';
 import { ORMS } from './orms.mjs';
 import * as sequelize from './sequelize.mjs';
+import * as instances from './sequelize-instances.mjs';
 import * as common from './situations.mjs';
 import * as typeorm from './typeorm.mjs';
 
 const [name, server, address] = process.argv.slice(2);
-const own = { typeorm, 'sequelize-cls': sequelize }[name];
+const own = { mikroorm, typeorm, sequelize: instances, 'sequelize-cls': sequelize }[name];
 
 async function resultsOf(situations, orm) {
   const column = async (sql) => (await orm.query(sql)).flatMap(Object.values);

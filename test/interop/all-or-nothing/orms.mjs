@@ -63,7 +63,7 @@ export const ORMS = {
   async mikroorm({ url, config, mode }) {
     const { EntitySchema, MikroORM, raw, SqliteDriver } = await import('@mikro-orm/sql');
     const { PostgreSqlDriver } = await import('@mikro-orm/postgresql');
-    const { QuorateDialect, watchTransactions } = await import('quorate/kysely');
+    const { mikroOrmDriver } = await import('quorate/kysely');
     const entity = (name, properties) =>
       new EntitySchema({
         name,
@@ -77,12 +77,10 @@ export const ORMS = {
     const connection = url
       ? { driver: PostgreSqlDriver, clientUrl: url }
       : {
-          driver: SqliteDriver,
+          driver: mikroOrmDriver(SqliteDriver, { ...config, transaction: { mode } }),
           dbName: 'app',
-          driverOptions: new QuorateDialect({ ...config, transaction: { mode } }),
         };
     const { em } = await MikroORM.init({ ...connection, entities: [Account, Note] });
-    if (!url) watchTransactions(em.getConnection());
     const callsOn = (tx) => ({
       add: (id, amount) =>
         tx.nativeUpdate(Account, { id }, { balance: raw('balance + ?', [amount]) }),
@@ -90,21 +88,22 @@ export const ORMS = {
       save: (body) => tx.persist(tx.create(Note, body)).flush(),
       now: () => tx.execute(NOW),
     });
-    return { em, Note, transaction: (run) => em.fork().transactional((tx) => run(callsOn(tx))) };
+    return {
+      em,
+      Account,
+      Note,
+      transaction: (run) => em.fork().transactional((tx) => run(callsOn(tx))),
+    };
   },
 
   async prisma({ url, config, mode }) {
     const { PrismaPg } = await import('@prisma/adapter-pg');
-    const { PrismaQuorate, watchTransactions } = await import('quorate/prisma');
+    const { prismaClient } = await import('quorate/prisma');
     const { PrismaClient } = await import(`./${url ? 'postgresql' : 'sqlite'}/generated/index.js`);
-    const adapter = url
-      ? new PrismaPg({ connectionString: url })
-      : new PrismaQuorate({ ...config, transaction: { mode } });
-    const db = new PrismaClient({
-      adapter,
-      transactionOptions: { maxWait: 60_000, timeout: 60_000 },
-    });
-    if (!url) watchTransactions(db);
+    const options = { transactionOptions: { maxWait: 60_000, timeout: 60_000 } };
+    const db = url
+      ? new PrismaClient({ ...options, adapter: new PrismaPg({ connectionString: url }) })
+      : prismaClient(PrismaClient, { ...config, transaction: { mode } }, options);
     const callsOn = (tx) => ({
       add: (id, increment) =>
         tx.account.update({ where: { id }, data: { balance: { increment } } }),
@@ -117,21 +116,13 @@ export const ORMS = {
 
   async sequelize({ url, config, mode }, namespace = undefined) {
     const { DataTypes, Sequelize } = await import('sequelize');
-    const { sqlite3, watchTransactions } = await import('quorate/sqlite3');
+    const { sequelizeOptions } = await import('quorate/sequelize');
     if (namespace) Sequelize.useCLS(namespace);
     const common = { logging: false, define: { freezeTableName: true, timestamps: false } };
     const transactionType = mode === 'concurrent' ? 'CONCURRENT' : 'IMMEDIATE';
     const db = url
       ? new Sequelize(url, common)
-      : watchTransactions(
-          new Sequelize({
-            ...common,
-            dialect: 'sqlite',
-            storage: 'quorate',
-            dialectModule: sqlite3(config),
-            transactionType,
-          }),
-        );
+      : new Sequelize({ ...common, ...sequelizeOptions(config), transactionType });
     const Account = db.define('account', { balance: DataTypes.INTEGER });
     const Note = db.define('note', { text: DataTypes.TEXT, account: DataTypes.INTEGER });
     const callsOn = (options) => ({
@@ -159,7 +150,7 @@ export const ORMS = {
 
   async typeorm({ url, config, mode }) {
     const { DataSource, EntitySchema } = await import('typeorm');
-    const { isolateTransactions, typeormDriver } = await import('quorate/typeorm');
+    const { typeormDriver } = await import('quorate/typeorm');
     const key = { type: Number, primary: true };
     const text = { type: String };
     const entities = [
@@ -196,14 +187,12 @@ export const ORMS = {
     ].map((options) => new EntitySchema(options));
     const db = url
       ? new DataSource({ type: 'postgres', url, entities })
-      : isolateTransactions(
-          new DataSource({
-            type: 'expo',
-            database: 'app',
-            driver: typeormDriver({ ...config, transaction: { mode } }),
-            entities,
-          }),
-        );
+      : new DataSource({
+          type: 'expo',
+          database: 'app',
+          driver: typeormDriver({ ...config, transaction: { mode } }),
+          entities,
+        });
     await db.initialize();
     const callsOn = (manager) => ({
       add: (id, amount) => manager.increment('account', { id }, 'balance', amount),

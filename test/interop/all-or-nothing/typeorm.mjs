@@ -1,5 +1,6 @@
 // Situations that only TypeORM has, in the form of situations.mjs.
 import { deepStrictEqual, rejects } from 'node:assert';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { afterTicks, endOf, fail, TICKS, twice } from './situations.mjs';
 
 const managed = ({ db, retry }) => ({ retry, transaction: (run) => db.transaction(run) });
@@ -54,6 +55,45 @@ export const COMPARED = {
     });
     await rejects(failing, /out of stock/);
     return [await notes[0].owner, await notes[1].owner];
+  },
+
+  async 'a branch writes after its runner has rolled back'({ db }) {
+    const runner = db.createQueryRunner();
+    await runner.startTransaction();
+    await runner.manager.insert('note', { text: 'early' });
+    await runner.rollbackTransaction();
+    const beforeRelease = await endOf(runner.manager.insert('note', { text: 'not yet released' }));
+    await runner.release();
+    return [beforeRelease, await endOf(runner.manager.insert('note', { text: 'released' }))];
+  },
+
+  async 'the manager of a committed transaction is used'({ db }) {
+    const manager = await db.transaction(async (inner) => inner);
+    return await endOf(manager.save('note', { text: 'late' }));
+  },
+
+  async 'a request saves while the transaction of another fails'({ db }) {
+    const written = Promise.withResolvers();
+    const failing = db.transaction(async (manager) => {
+      await manager.save('note', { text: 'failed' });
+      written.resolve();
+      await saving;
+    });
+    const seen = written.promise.then(() => db.manager.count('note'));
+    const saved = seen.then(() => db.manager.save('note', { text: 'saved' }));
+    const saving = seen.then(() => sleep(50)).then(fail);
+    await Promise.all([rejects(failing, /out of stock/), saved]);
+    return await seen;
+  },
+
+  async 'a raw INSERT returns rows'({ db }) {
+    const insert = 'INSERT INTO account VALUES (3, 7)';
+    const claim = () => db.query(`${insert} ON CONFLICT DO NOTHING RETURNING id, balance`);
+    return [
+      await claim(),
+      await claim(),
+      await db.query(`${insert.replace('3', '4')} RETURNING id`),
+    ];
   },
 
   async 'the application uses its runner again'({ db }) {
@@ -119,10 +159,5 @@ export const WITHOUT_TRACE = {
       await Promise.all(branches);
       deepStrictEqual(note.id, undefined);
     }
-  },
-
-  async 'the manager of a committed transaction still works'({ db }) {
-    const manager = await db.transaction(async (inner) => inner);
-    await manager.remove('note', await manager.save('note', { text: 'brief' }));
   },
 };

@@ -4,7 +4,7 @@ import { deepStrictEqual, ok, rejects } from 'node:assert';
 import { randomUUID } from 'node:crypto';
 import { subscribe } from 'node:diagnostics_channel';
 import process from 'node:process';
-import { connect, quorateErrorOf, retryTransaction } from 'quorate';
+import { connect, QuorateError, quorateErrorOf, retryTransaction } from 'quorate';
 
 const COUNT = 4;
 const CONCURRENT = { mode: 'concurrent' };
@@ -45,6 +45,15 @@ const ORMS = {
     });
     await rejects(db.transaction({ type: 'CONCURRENT' }), /watchTransactions/);
     await db.transaction(() => undefined);
+    const retryable = new QuorateError('NOT_LEADER', 'the leader has changed', {
+      outcome: 'rolled-back',
+    });
+    await rejects(
+      retryTransaction(() =>
+        db.transaction({ type: 'IMMEDIATE' }, () => Promise.reject(retryable)),
+      ),
+      /sequelizeOptions/,
+    );
     watchTransactions(db);
     // Sequelize prints a warning after each failed commit.
     console.warn = () => undefined;
@@ -79,7 +88,7 @@ const ORMS = {
   'sequelize-defaults': () => ORMS.sequelize(true),
   async typeorm() {
     await import('reflect-metadata');
-    const { isolateTransactions, typeormDriver } = await import('quorate/typeorm');
+    const { typeormDriver } = await import('quorate/typeorm');
     const { DataSource, EntitySchema } = await import('typeorm');
     const entity = (table, type, column) =>
       new EntitySchema({
@@ -92,7 +101,7 @@ const ORMS = {
       driver: typeormDriver({ database, transaction: CONCURRENT }),
       entities: [entity('ticket', String, 'seat'), entity('account', Number, 'balance')],
     });
-    await isolateTransactions(source).initialize();
+    await source.initialize();
     const callsOn = (manager) => ({
       insert: (id) => manager.save('ticket', { id, seat: 1 }),
       upsert: (id) => manager.upsert('ticket', { id, seat: 2 }, ['id']),

@@ -12,12 +12,10 @@ const database = connect({ servers: [address], database: `stray-${name}` });
 
 const ORMS = {
   async prisma() {
-    const { PrismaQuorate, watchTransactions } = await import('quorate/prisma');
+    const { prismaClient } = await import('quorate/prisma');
     const { PrismaClient } = await import('./generated/index.js');
-    const client = watchTransactions(
-      new PrismaClient({ adapter: new PrismaQuorate({ database }) }),
-    );
-    const prisma = client.$extends({});
+    const options = { transactionOptions: { timeout: 5_000 } };
+    const prisma = prismaClient(PrismaClient, { database }, options).$extends({});
     return {
       write: (sql) => prisma.$executeRawUnsafe(sql),
       // Prisma's own time limit ends the transaction first.
@@ -25,16 +23,9 @@ const ORMS = {
     };
   },
   async sequelize() {
-    const { sqlite3, watchTransactions } = await import('quorate/sqlite3');
+    const { sequelizeOptions } = await import('quorate/sequelize');
     const { Sequelize } = await import('sequelize');
-    const dialectModule = sqlite3({ database });
-    const db = new Sequelize({
-      dialect: 'sqlite',
-      storage: 'quorate',
-      dialectModule,
-      logging: false,
-    });
-    watchTransactions(db);
+    const db = new Sequelize({ ...sequelizeOptions({ database }), logging: false });
     return {
       write: (sql) => db.query(sql),
       transaction: (run) =>

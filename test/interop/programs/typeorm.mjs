@@ -1,14 +1,14 @@
 // Migrations of TypeORM that build a table anew, to which rows of another refer, and concurrent requests.
-// Arguments: the address of a node, the directory of Quorate's build, and `shared` or `isolated`.
+// Arguments: the address of a node, and `default`, or `explicit` to call `isolateTransactions` as well.
 import 'reflect-metadata';
 import { deepStrictEqual, rejects } from 'node:assert';
 import process from 'node:process';
+import { connect } from 'quorate';
+import { isolateTransactions, typeormDriver } from 'quorate/typeorm';
 import { DataSource, EntitySchema, TableColumn } from 'typeorm';
 
-const [address, build, connections] = process.argv.slice(2);
-const { connect } = await import(`${build}/index.js`);
-const { isolateTransactions, typeormDriver } = await import(`${build}/adapters/typeorm/index.js`);
-const database = connect({ servers: [address], database: `typeorm-${connections}` });
+const [address, isolation] = process.argv.slice(2);
+const database = connect({ servers: [address], database: `typeorm-${isolation}` });
 
 const id = { type: Number, primary: true, generated: true };
 const shopWith = (name) => new EntitySchema({ name: 'Shop', columns: { id, name } });
@@ -33,7 +33,7 @@ async function withTables(Shop, options, work) {
     entities: [Shop, Item],
     ...options,
   });
-  if (connections === 'isolated') isolateTransactions(source);
+  if (isolation === 'explicit') isolateTransactions(source);
   await source.initialize();
   await work(source);
   const items = await source.getRepository('Item').find({ relations: { shop: true } });
@@ -56,12 +56,10 @@ await withTables(optional, { migrations }, async (source) => {
 });
 const unique = shopWith({ type: String, nullable: true, unique: true });
 await withTables(unique, { synchronize: true }, async () => undefined);
-if (connections === 'isolated') {
-  await withTables(unique, {}, concurrentRequests);
-  await withTables(unique, {}, writesOutsideTransaction);
-  await withTables(unique, {}, connectionState);
-  deepStrictEqual((await database.execute("DELETE FROM shop WHERE name = 'open'")).rowsAffected, 0);
-}
+await withTables(unique, {}, concurrentRequests);
+await withTables(unique, {}, writesOutsideTransaction);
+await withTables(unique, {}, connectionState);
+deepStrictEqual((await database.execute("DELETE FROM shop WHERE name = 'open'")).rowsAffected, 0);
 await database.close();
 
 async function writesOutsideTransaction(source) {

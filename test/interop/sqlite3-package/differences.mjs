@@ -78,6 +78,17 @@ const DIFFERENCES = {
     'SQLITE_BUSY',
     true,
   ],
+  'id after a rollback': [
+    withCalls(async (call) => {
+      await call('exec', 'CREATE TABLE counted (id INTEGER PRIMARY KEY AUTOINCREMENT); BEGIN');
+      const insert = async () => (await call('run', 'INSERT INTO counted DEFAULT VALUES')).lastID;
+      const undone = await insert();
+      await call('exec', 'ROLLBACK');
+      return [undone, await insert()];
+    }),
+    [1, 1],
+    [1, 1],
+  ],
   'id after an upsert that updates': [
     withSequelize(async (Shop) => (await Shop.upsert({ name: 'b' }))[0].id),
     1,

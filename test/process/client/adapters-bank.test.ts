@@ -14,6 +14,7 @@ import { PrismaQuorate } from '../../../dist/adapters/prisma/index.js';
 import { sqlite3 } from '../../../dist/adapters/sqlite3/index.js';
 import { typeormDriver } from '../../../dist/adapters/typeorm/index.js';
 import { connect, type Database, quorateErrorOf } from '../../../dist/index.js';
+import { runnerConnection } from '../../support/adapters/typeorm-connection.ts';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { IS_SEARCH, runsOr } from '../../support/seeds.ts';
 import { FailingCluster } from '../failing-cluster.ts';
@@ -112,7 +113,7 @@ const TELLERS: Record<string, (database: Database) => Teller | Promise<Teller>> 
     return { ...knexTeller(knex), keepsPragmas: true };
   },
   async TypeORM(database) {
-    const driver = await typeormDriver({ database, settleOutcomes }).openDatabaseAsync();
+    const driver = await runnerConnection(typeormDriver({ database, settleOutcomes }));
     const run = (text: string) => driver.runAsync(text);
     const transaction = (all: readonly string[]) =>
       inOrder(['BEGIN TRANSACTION', ...all, 'COMMIT'], run).catch(async (error: unknown) => {

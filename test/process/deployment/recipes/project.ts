@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
 import { expect, onTestFinished } from 'vitest';
 import { samples } from '../../../../scripts/check/package/documented-samples.js';
+import { copyPackage } from '../../../support/launch/copy-package.js';
 import { installPackages, PRISMA_OFFLINE } from '../../../support/processes/packages.ts';
 import { freePort } from '../../../support/processes/processes.ts';
 import { Program } from '../../../support/processes/program.ts';
@@ -33,9 +34,9 @@ export class Project {
     return project;
   }
 
-  /** Links Quorate, and the tools that its adapters load from the checkout. Installs all other packages. */
+  /** Copies Quorate, so that it finds the project's ORM. Links the packages of the checkout, and installs all others. */
   async #install(packages: readonly string[]): Promise<void> {
-    const linked = ['drizzle-orm', 'knex', 'kysely'];
+    const linked = ['aws4fetch', 'drizzle-orm', 'knex', 'kysely', 'ws', 'yaml'];
     const others = packages.filter((each) => !linked.includes(each.split('@')[0]));
     if (others.length > 0) {
       const installed = await installPackages(this.directory, ['--ignore-scripts', ...others]);
@@ -43,7 +44,7 @@ export class Project {
     }
     const modules = join(this.directory, 'node_modules');
     fs.mkdirSync(modules, { recursive: true });
-    fs.symlinkSync(CHECKOUT, join(modules, 'quorate'));
+    copyPackage(join(modules, 'quorate'), { folders: ['bin', 'dist/app'] });
     for (const name of linked)
       fs.symlinkSync(join(CHECKOUT, 'node_modules', name), join(modules, name));
   }

@@ -266,8 +266,9 @@ export const USES = {
     return bySql(all);
   },
   async TypeORM({ onLeader: database }) {
-    const driver = await typeormDriver({ database }).openDatabaseAsync();
-    return bySql((statement) => driver.runAsync(statement));
+    const first = await typeormDriver({ database }).openDatabaseAsync();
+    const ofRunner = first.another({ admit() {}, succeeded() {}, failed() {} });
+    return bySql((statement) => ofRunner.runAsync(statement));
   },
   'better-sqlite3 after a pragma'({ name }) {
     const connection = new BetterSqlite3(name);

@@ -1,0 +1,20 @@
+import { watchTransactions } from '../connection/watch-transactions.ts';
+import { PrismaQuorate, type PrismaQuorateOptions } from './factory.ts';
+
+/** Prisma's own limits, of 2 and 5 s, can expire during a failover. */
+const LIMITS = { maxWait: 30_000, timeout: 30_000 };
+
+/**
+ * Returns a `PrismaClient` on a Quorate database. `options` are those of its constructor. Unless they say otherwise, a
+ * transaction may wait for 30 s, and run for as long.
+ * @example const db = prismaClient(PrismaClient, { database });
+ */
+export function prismaClient<Options extends object, Client extends object>(
+  PrismaClient: new (options: Options) => Client,
+  config: PrismaQuorateOptions,
+  options?: Omit<Options, 'adapter' | 'accelerateUrl'>,
+): Client {
+  const transactionOptions = { ...LIMITS, ...Object(options).transactionOptions };
+  const all = { ...options, transactionOptions, adapter: new PrismaQuorate(config) };
+  return watchTransactions(Reflect.construct(PrismaClient, [all]));
+}
