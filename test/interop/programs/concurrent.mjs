@@ -47,6 +47,7 @@ const ORMS = {
     await db.transaction(() => undefined);
     const retryable = new QuorateError('NOT_LEADER', 'the leader has changed', {
       outcome: 'rolled-back',
+      retryable: true,
     });
     await rejects(
       retryTransaction(() =>
