@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { knownFault } from '../../test/support/known-fault.ts';
 import { deploymentsForFile } from '../../test/support/migrations/deployments.ts';
 import { connect } from '../app/index.ts';
 import {
@@ -32,7 +31,7 @@ describe('comments beside markers', () => {
     expect(list.step('1_a')).toMatchObject({ sql: section });
   });
 
-  test.each(['-- rollback', '-- Down Migration (run by hand)'])(
+  test.each(['-- rollback', '-- Down Migration (run by hand)', '-- Down - drops a'])(
     '%j ends the up section if no marker does',
     async (down) => {
       const section = '-- migrate:up\ncreate table a (x);\n';
@@ -41,16 +40,23 @@ describe('comments beside markers', () => {
     },
   );
 
-  knownFault('an ordinary comment ends the up section if no marker does', {
-    async observe() {
-      const list = await folder({
-        '1_a.sql': '-- migrate:up\nselect 1;\n-- Down-payments\nselect 2;\n',
-      });
-      const step = list.step('1_a');
-      return step?.step === 'sql' && step.sql.match(/select \d/g);
+  test.each([
+    ['-- Down-payments', '-- migrate:up\nselect 1;\n-- Down-payments\nselect 2;\n', '-- Payments'],
+    ['-- up() adds', '-- Up\nselect 1;\n-- rollback\n-- up() adds\nselect 2;\n', '-- undoes it'],
+  ])(
+    '%j is refused where it decides what runs, until it is reworded',
+    async (remark, sql, other) => {
+      await expect(folder({ '1_a.sql': sql })).rejects.toThrow(`whether the comment '${remark}'`);
+      const step = (await folder({ '1_a.sql': sql.replace(remark, other) })).step('1_a');
+      const expected = remark.includes('Down') ? ['select 1', 'select 2'] : ['select 1'];
+      expect(step?.step === 'sql' && step.sql.match(/select \d/g)).toEqual(expected);
     },
-    wrong: ['select 1'],
-    right: ['select 1', 'select 2'],
+  );
+
+  test('a remark that decides nothing is accepted', async () => {
+    const sql = '-- migrate:up\n-- Up-front costs\nselect 1;\n';
+    const list = await folder({ '1_a.sql': `${sql}-- Down: all of it\nselect 2;\n` });
+    expect(list.step('1_a')).toMatchObject({ sql });
   });
 
   test.each([

@@ -14,6 +14,8 @@ const FILLER_WORDS = new Set(
 );
 /** Matches `-- Down: drop the table`, `-- Up Migration for users`. */
 const EXPLAINED = /^--[^\p{L}]*(up|down)\s*(?:[^\p{L}\s]|migration\b)/iu;
+/** Matches those of them that label a section. In `-- Down-payments` and `-- up() adds it`, the word is part of a remark. */
+const LABEL = /^--[^\p{L}]*(?:up|down)(?:\s*:|\s+[^\p{L}\p{N}\s]|\s*migration\b)/iu;
 /** Matches prose like `-- down payments`. After an `-- Up` with no `-- Down`, that is refused as ambiguous. */
 const PROSE = /^--[^\p{L}]*down\b/iu;
 /** The only marker of the tool tern. It separates the up part from the down part. */
@@ -75,13 +77,31 @@ function refuseAmbiguity(source: string, text: string, all: readonly Mark[]): vo
   const backs = all.filter(({ way }) => way === 'down');
   const prose = paired && backs.length === 0 ? all.find(({ way }) => way === 'prose') : undefined;
   const doubtful = prose ?? (paired ? undefined : backs.find(({ certain }) => !certain));
-  if (doubtful !== undefined && hasStatements(text.slice(doubtful.start))) {
-    const line = text.slice(0, doubtful.start).split('\n').length;
-    const why =
-      `it is unclear whether the comment '${doubtful.text}' in line ${line} starts a down migration: ` +
-      "mark the two sections with '-- Up' and '-- Down', or reword the comment if the statements below it should run";
-    throw folderError(source, why);
-  }
+  if (doubtful !== undefined && hasStatements(text.slice(doubtful.start)))
+    throw unclear(source, text, doubtful);
+  const remarks = all.filter(mayBeRemark);
+  const sqlWithout = (ignored: readonly Mark[]): string =>
+    bareText(
+      upPart(
+        text,
+        all.filter((mark) => !ignored.includes(mark)),
+      ),
+    );
+  if (remarks.length > 0 && sqlWithout(remarks) !== sqlWithout([]))
+    throw unclear(source, text, remarks.find(({ way }) => way === 'down') ?? remarks[0]);
+}
+
+function mayBeRemark({ text }: Mark): boolean {
+  return EXPLAINED.test(text) && !LABEL.test(text) && onlyDirection(text) === undefined;
+}
+
+function unclear(source: string, text: string, { start, text: comment, way }: Mark): Error {
+  const line = text.slice(0, start).split('\n').length;
+  const [section, effect] = way === 'up' ? ['an up', 'not run'] : ['a down', 'run'];
+  const why =
+    `it is unclear whether the comment '${comment}' in line ${line} starts ${section} migration: ` +
+    `mark the two sections with '-- Up' and '-- Down', or reword the comment if the statements below it should ${effect}`;
+  return folderError(source, why);
 }
 
 function upPart(text: string, all: readonly Mark[]): string {
