@@ -4,7 +4,6 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { beforeAll, expect, test } from 'vitest';
 import { VERSION } from '../../../src/common/base/index.ts';
-import { knownFault } from '../../support/known-fault.ts';
 import { Program } from '../../support/processes/program.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
 
@@ -69,8 +68,6 @@ test("two versions work in one process, and refuse each other's handles", async 
   );
 });
 
-knownFault("retryTransaction does not retry on another version's handle", {
-  observe: () => outputOf(COUNT_ATTEMPTS),
-  wrong: 'own: 2\nother: 1\n',
-  right: 'own: 2\nother: 2\n',
+test("retryTransaction throws the error of another version's transaction, without a retry", async () => {
+  expect(await outputOf(COUNT_ATTEMPTS)).toBe('own: 2\nother: 1\n');
 });

@@ -6,7 +6,6 @@ import {
   startShellWorld,
 } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3, TRUSTING_SQLITE3 } from '../../../../test/support/engine-pair.ts';
-import { knownFault } from '../../../../test/support/known-fault.ts';
 import { longTest } from '../../../../test/support/long-test.ts';
 import { picker } from '../../../../test/support/picker.ts';
 import { seedsOr } from '../../../../test/support/seeds.ts';
@@ -113,19 +112,18 @@ test.skipIf(!hasSqlite3).each(seedsOr(12, 1))(
   },
 );
 
-describe.skipIf(!hasSqlite3)('a dump of sqlite3 without rowids', () => {
-  knownFault('a virtual table that is joined by rowid points at other rows', {
-    async observe() {
-      const dump = sqlite3(`CREATE TABLE post(id TEXT PRIMARY KEY, body);
-        INSERT INTO post VALUES('a', 'apple'), ('b', 'banana'), ('c', 'cherry');
-        DELETE FROM post WHERE id = 'a';
-        CREATE VIRTUAL TABLE own USING fts5(body);
-        INSERT INTO own(rowid, body) SELECT rowid, body FROM post;\n.dump`);
-      return await world.run('renumbered', dump + searchIn('own'));
-    },
-    wrong: { text: 'banana|c\n', error: '' },
-    right: { text: 'banana|b\ncherry|c\n', error: '' },
-  });
+test.skipIf(!hasSqlite3).each([
+  ['.dump', 'banana|c\n'],
+  ['.dump --preserve-rowids', 'banana|b\ncherry|c\n'],
+])('after %s, a join by rowid finds the same rows as in sqlite3', async (command, text) => {
+  const dump = sqlite3(`CREATE TABLE post(id TEXT PRIMARY KEY, body);
+    INSERT INTO post VALUES('a', 'apple'), ('b', 'banana'), ('c', 'cherry');
+    DELETE FROM post WHERE id = 'a';
+    CREATE VIRTUAL TABLE own USING fts5(body);
+    INSERT INTO own(rowid, body) SELECT rowid, body FROM post;\n${command}`);
+  expect(sqlite3(`${dump}PRAGMA writable_schema=RESET;${searchIn('own')}`)).toBe(text);
+  const loaded = await world.run(`renumbered-${command.length}`, dump + searchIn('own'));
+  expect(loaded).toEqual({ text, error: '' });
 });
 
 const TABLES = `CREATE VIRTUAL TABLE search USING fts5(body, content = post);
