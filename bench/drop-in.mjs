@@ -26,6 +26,8 @@ const Real = createRequire(join(resolve(process.argv[2]), 'index.js'))('better-s
 const root = mkdtempSync(join(tmpdir(), 'quorate-bench-'));
 process.env.QUORATE_DIR = join(root, 'embedded');
 process.env.QUORATE_ADDRESS = '127.0.0.1:19801';
+process.env.QUORATE_PEERS = process.env.QUORATE_ADDRESS;
+process.env.QUORATE_STANDBY = '0';
 process.env.QUORATE_CONSISTENCY = 'lease';
 
 let calls = 0;

@@ -86,6 +86,8 @@ export async function openerFor(
     case 'better-sqlite3': {
       process.env.QUORATE_DIR = join(directory, 'node');
       process.env.QUORATE_ADDRESS = await freeAddress();
+      process.env.QUORATE_PEERS = process.env.QUORATE_ADDRESS;
+      process.env.QUORATE_STANDBY = '0';
       const { default: Driver } = await import(entryOf(build, api));
       return (name) => syncHandle(new Driver(fileOf(name), { timeout: PATIENCE_MS }));
     }

@@ -66,4 +66,5 @@ export {
 export { checkUnreadVariables } from './variables/ignored-variables.ts';
 export { developmentSettingsOf, modeOf } from './variables/mode.ts';
 export { NODE_VARIABLES } from './variables/node-variables.ts';
+export { requirePeers } from './variables/require-peers.ts';
 export { unknownVariableWarnings } from './variables/unknown-variables.ts';

@@ -22,7 +22,7 @@ export interface ThreadData {
 export interface Instance {
   /** Random ids of the calling thread, and of the threads and processes that have started it. Its own comes first. */
   readonly lineage: readonly string[];
-  /** With QUORATE_STANDBY, the fencing token of the active instance. */
+  /** With QUORATE_STANDBY=1, the fencing token of the active instance. */
   readonly standbyToken: number | undefined;
   /** The counters of an `Activity`. */
   readonly activity: Int32Array;
@@ -89,6 +89,8 @@ export interface Calls {
   admit(file: ReplicatedFile): string;
   /** Throws if a backup must not be written to the file. `source` is undefined for a database in memory. */
   admitBackup(file: ReplicatedFile, source: string | undefined): void;
+  /** Records that the program is about to delete the placeholder at a real path, if this thread has opened it. */
+  recordDeletion(path: string): void;
   /** Returns the name of the database; undefined for one in memory. */
   open(id: number, options: OpenOptions): string | undefined;
   /**

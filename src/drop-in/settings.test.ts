@@ -2,13 +2,18 @@ import { resolve } from 'node:path';
 import { expect, test } from 'vitest';
 import { refuseLateVariables, settingsOf } from './settings.ts';
 
-const SERVERS = { QUORATE_SERVERS: 'a:1' };
-const NODE = { QUORATE_DIR: 'data', QUORATE_ADDRESS: 'b:1' };
+const SERVERS = { QUORATE_SERVERS: 'a:1', QUORATE_STANDBY: '0' };
+const NODE = {
+  QUORATE_DIR: 'data',
+  QUORATE_ADDRESS: 'b:1',
+  QUORATE_PEERS: 'b:1',
+  QUORATE_STANDBY: '0',
+};
 const CA = { ...SERVERS, QUORATE_CA: 'testdata/tls/shared.crt' };
 const TOKEN = `quorate_${'7'.repeat(16)}_${'7'.repeat(64)}`;
 
 test('lists may have blanks and a final comma, and an empty variable is not set', () => {
-  const settings = settingsOf({ QUORATE_SERVERS: ' a:1, b:2,\r', QUORATE_DIR: '' });
+  const settings = settingsOf({ ...SERVERS, QUORATE_SERVERS: ' a:1, b:2,\r', QUORATE_DIR: '' });
   expect(settings).toMatchObject({ servers: ['a:1', 'b:2'], node: undefined });
 });
 
@@ -24,7 +29,22 @@ test('no consistency level lets a connection miss its own writes', () => {
   expect(settingsOf({ ...SERVERS, QUORATE_CONSISTENCY: 'local' }).consistency).toBe('session');
 });
 
+test('only development needs no QUORATE_STANDBY', () => {
+  expect(settingsOf({ NODE_ENV: 'development' }).standby).toBe(false);
+  expect(settingsOf({ NODE_ENV: 'development', QUORATE_STANDBY: '1' }).standby).toBe(true);
+  expect(settingsOf({ ...SERVERS, QUORATE_STANDBY: '1\r' }).standby).toBe(true);
+  expect(settingsOf(SERVERS).standby).toBe(false);
+});
+
+test('a node that joins a cluster needs no peers', () => {
+  const { servers } = settingsOf({ ...NODE, QUORATE_PEERS: '', QUORATE_JOIN: 'a:1' });
+  expect(servers).toEqual(['b:1', 'a:1']);
+});
+
 test.for([
+  [{ ...NODE, QUORATE_PEERS: '' }, 'set QUORATE_PEERS=b:1'],
+  [{ ...SERVERS, QUORATE_STANDBY: '' }, 'QUORATE_STANDBY is not set'],
+  [{ QUORATE_SERVERS: 'a:1', NODE_ENV: 'development' }, 'QUORATE_STANDBY is not set'],
   [{}, 'no cluster is configured'],
   [{ ...SERVERS, QUORATE_PEERS: 'a:1' }, 'QUORATE_SERVERS and QUORATE_PEERS are both set'],
   [{ QUORATE_DIR: 'data' }, 'QUORATE_DIR is set, but QUORATE_ADDRESS is not'],

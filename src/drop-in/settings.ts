@@ -7,6 +7,7 @@ import {
   modeOf,
   NODE_ONLY,
   NODE_VARIABLES,
+  requirePeers,
   variablesOf,
 } from '../app/index.ts';
 import {
@@ -23,6 +24,8 @@ export interface Settings extends ClusterSettings {
   readonly filesDatabase: string;
   readonly locksDatabase: string;
   readonly consistency: 'linearizable' | 'lease' | 'session';
+  /** Whether one instance runs at a time. */
+  readonly standby: boolean;
 }
 
 /**
@@ -30,16 +33,18 @@ export interface Settings extends ClusterSettings {
  * invalid or contradictory, and BAD_CERTIFICATE.
  */
 export function settingsOf(environment: Environment, project = '.'): Settings {
-  const cluster =
-    modeOf(environment) === 'development'
-      ? developmentSettingsOf(environment, project)
-      : clusterSettingsOf(environment);
+  const isDevelopment = modeOf(environment) === 'development';
+  const cluster = isDevelopment
+    ? developmentSettingsOf(environment, project)
+    : clusterSettingsOf(environment);
+  if (!isDevelopment) requirePeers(cluster);
   const state = stateDatabaseOf(cluster.variables, cluster.token !== undefined);
   return {
     ...cluster,
     filesDatabase: state ?? FILES_DATABASE,
     locksDatabase: state ?? CLAIMS_DATABASE,
     consistency: consistencyOf(cluster.variables) ?? 'linearizable',
+    standby: standbyOf(environment.QUORATE_STANDBY?.trim(), isDevelopment),
   };
 }
 
@@ -74,6 +79,16 @@ export function refuseLateVariables({ node, variables }: Settings, environment: 
 /** Says where the cluster is, for a message. */
 export function locationOf({ development, servers }: Settings): string {
   return development?.dir ?? servers.join(',');
+}
+
+/** Neither answer is a safe default: most programs for SQLite must run alone, but a script that waited would never run. */
+function standbyOf(value: string | undefined, isDevelopment: boolean): boolean {
+  if (value === '0' || value === '1') return value === '1';
+  if (value) throw invalid(`QUORATE_STANDBY is "${value}", but must be 1 or 0`);
+  if (isDevelopment) return false;
+  throw invalid(
+    'QUORATE_STANDBY is not set. Set it to 1 to run one instance at a time, as most programs for SQLite need. Set it to 0 if the application supports several instances at once, or for a script that runs beside it',
+  );
 }
 
 /** A token cannot use the internal databases, since they are shared by all applications of the cluster. */

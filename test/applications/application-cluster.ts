@@ -9,7 +9,7 @@ export interface ApplicationCluster {
   readonly cluster: FailingCluster;
   /** The options of `connect` for an application that follows a recipe. */
   readonly access: object;
-  /** The credentials of an application that uses `quorate/register`. */
+  /** The credentials of an application that uses `quorate/register`, with all of its instances running. */
   readonly environment: NodeJS.ProcessEnv;
 }
 
@@ -33,6 +33,6 @@ export async function startCluster(root: string, position: number): Promise<Appl
   return {
     cluster,
     access: { servers, ...clientOptions(settings, token) },
-    environment: settings.tls ? { QUORATE_CA: ca, ...identity } : {},
+    environment: { QUORATE_STANDBY: '0', ...(settings.tls && { QUORATE_CA: ca, ...identity }) },
   };
 }

@@ -28,7 +28,7 @@ afterAll(async () => {
 });
 
 async function run(code: string, register = 'quorate/register'): Promise<unknown> {
-  const env = { QUORATE_SERVERS: `127.0.0.1:${port}` };
+  const env = { QUORATE_SERVERS: `127.0.0.1:${port}`, QUORATE_STANDBY: '0' };
   const command = [process.execPath, '--require', register, '-e', code];
   const finished = await new Program(command, { cwd: project.root, env }).finish();
   expect(finished).toMatchObject({ code: 0 });

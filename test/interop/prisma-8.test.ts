@@ -32,7 +32,12 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
     const node = await startNode({ dir: join(root, 'node'), address, ...PATIENT });
     onTestFinished(() => node.close());
     await node.ready();
-    const env = { ...INSTALLING.env, QUORATE_SERVERS: address, DO_NOT_TRACK: '1' };
+    const env = {
+      ...INSTALLING.env,
+      QUORATE_SERVERS: address,
+      QUORATE_STANDBY: '0',
+      DO_NOT_TRACK: '1',
+    };
     const run = async (...args: string[]): Promise<string> => {
       const { code, stdout, stderr } = await new Program([...NODE_24, ...args], {
         cwd: root,

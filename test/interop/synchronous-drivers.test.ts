@@ -1,4 +1,4 @@
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
@@ -76,7 +76,7 @@ describe.skipIf(missing !== undefined)(
         http: { address: httpAddress },
       });
       await node.ready();
-      env = { QUORATE_SERVERS: address };
+      env = { QUORATE_SERVERS: address, QUORATE_STANDBY: '0' };
     });
 
     afterAll(async () => {
@@ -94,9 +94,12 @@ describe.skipIf(missing !== undefined)(
       ['better-sqlite3', 'embedded'],
       ['node:sqlite', 'remote'],
     ])('%s has the same results and errors on a node that is %s', async ([driver, kind]) => {
+      const address = `127.0.0.1:${await freePort()}`;
       const embedded = {
         QUORATE_DIR: 'embedded',
-        QUORATE_ADDRESS: `127.0.0.1:${await freePort()}`,
+        QUORATE_ADDRESS: address,
+        QUORATE_PEERS: address,
+        QUORATE_STANDBY: '0',
         QUORATE_CONSISTENCY: 'lease',
       };
       const result = await run(['calls.mjs', driver, SEEDS], kind === 'remote' ? env : embedded);
@@ -145,6 +148,7 @@ describe.skipIf(missing !== undefined)(
       };
       const program = ['--import', 'quorate/register', 'libsql-requests.mjs'];
       const result = await run([...program, ...Object.keys(expected)], {
+        ...env,
         QUORATE_SERVERS: address,
       });
       await counted.close();
@@ -221,11 +225,21 @@ describe.skipIf(missing !== undefined)(
       expect(await run(['imports.mjs', process.env.QUORATE_RUNS ?? '3'])).toMatchObject(SUCCESS);
     });
 
-    test('an addon that is loaded past the hooks is reported', async () => {
-      const bundled = "require('./node_modules/better-sqlite3/lib/binding.js').getBinding()";
-      const { stderr } = await run(['--import', 'quorate/register', '-e', bundled]);
-      expect(stderr).toContain('IS NOT REPLICATED');
-    });
+    test.for(['better-sqlite3', 'libsql'])(
+      'a bundled %s opens no file that is to be replicated',
+      async (driver) => {
+        const program = ['--import', 'quorate/register', 'bundled.mjs', driver];
+        const refused = expect.stringContaining('list only the replicated files in QUORATE_FILES');
+        const outcomes = async (variables: NodeJS.ProcessEnv): Promise<unknown> => {
+          const finished = await run(program, variables);
+          expect(finished).toMatchObject(SUCCESS);
+          return JSON.parse(finished.stdout);
+        };
+        expect(await outcomes(env)).toEqual([42, refused, refused]);
+        expect(await outcomes({ ...env, QUORATE_FILES: 'bundled.db' })).toEqual([42, refused, 42]);
+        expect(existsSync(join(project.root, 'bundled.db'))).toBe(false);
+      },
+    );
 
     test('the real drivers refuse the file of a replicated database', async () => {
       const writing = (name: string) => `new (${name})('bypassed.db').exec('CREATE TABLE t (x)')`;

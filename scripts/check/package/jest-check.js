@@ -71,7 +71,9 @@ test('quorate/register replaces an installed driver', () => {
 });
 `;
 const SETTINGS = `process.env.QUORATE_DIR = 'registered';
-process.env.QUORATE_ADDRESS = '127.0.0.1:' + (30000 + (process.pid % 2700));`;
+process.env.QUORATE_ADDRESS = '127.0.0.1:' + (30000 + (process.pid % 2700));
+process.env.QUORATE_PEERS = process.env.QUORATE_ADDRESS;
+process.env.QUORATE_STANDBY = '0';`;
 const COMMONJS = `const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
 const quorate = require('quorate');`;

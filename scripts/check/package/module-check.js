@@ -11,6 +11,7 @@ const assert = require('node:assert');
 async function main() {
   // quorate/register needs settings, but connects to nothing until a database is opened.
   process.env.QUORATE_SERVERS = '127.0.0.1:1';
+  process.env.QUORATE_STANDBY = '0';
   const paths = Object.keys(require('quorate/package.json').exports).filter((path) => !path.endsWith('.json'));
   for (const name of paths.map((path) => 'quorate' + path.slice(1))) {
     const [required, imported] = [require(name), await import(name)];

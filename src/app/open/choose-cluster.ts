@@ -2,6 +2,7 @@ import { QuorateError } from '../../common/base/index.ts';
 import { startWatchingNode } from '../running-node.ts';
 import { clusterSettingsOf, type Environment, NODE_ONLY } from '../variables/cluster-variables.ts';
 import { modeOf } from '../variables/mode.ts';
+import { requirePeers } from '../variables/require-peers.ts';
 import { unknownVariableWarnings } from '../variables/unknown-variables.ts';
 import { refuseDataInBuild } from './build-output.ts';
 import { openConfiguredClient } from './configured-client.ts';
@@ -46,13 +47,7 @@ async function openConfigured(environment: Environment): Promise<ProcessCluster>
     const replica = await startConfiguredNode(node, variables);
     return replica ? clusterOfMember(replica) : clusterOfClient(openConfiguredClient(settings));
   }
-  const isManual = node.start === 'wait' || (node.roles === 'manual' && node.id !== undefined);
-  if ((node.peers ?? node.join) === undefined && !isManual) {
-    throw new QuorateError(
-      'OPTIONS',
-      `QUORATE_PEERS is not set, so each instance would have its own data. List the addresses of all nodes in it. If this is the only one, set QUORATE_PEERS=${node.address}`,
-    );
-  }
+  requirePeers(settings);
   refuseDataInBuild(variables);
   const started = await startConfiguredNode(node, variables);
   if (started !== undefined) return clusterOfMember(started);

@@ -67,11 +67,11 @@ export class Bridge {
       workerData: { file, data, reasons: reasons.port2 },
       transferList: [calls.port2, reasons.port2],
     }).unref();
-    if (Bridge.#all.push(this) === 1) afterExit(() => Bridge.#stopAll());
+    if (Bridge.#all.push(this) === 1) afterExit(() => Bridge.stopAll());
   }
 
   /** Locks are released first, which may need the embedded node. */
-  static #stopAll(): void {
+  static stopAll(): void {
     for (const bridge of Bridge.#all) bridge.exchange('leave', []);
     for (const bridge of Bridge.#all) bridge.exchange('stop', []);
   }

@@ -1,5 +1,8 @@
 import { fileURLToPath } from 'node:url';
 
+/** Matches the URL of a database on a server of libSQL. */
+export const LIBSQL_REMOTE: RegExp = /^(?:libsql|https?):\/\//;
+
 /**
  * Reads a file name as SQLite does where URIs are enabled (sqlite.org/uri.html). `path` is undefined for a database in
  * memory, `mode` is the URI's parameter, such as 'ro', and `parameters` has the names of all of them.
@@ -17,4 +20,9 @@ export function fileOf(name: string): {
   else if (location !== undefined) path = decodeURIComponent(location);
   const isInMemory = path === '' || path === ':memory:' || mode === 'memory';
   return { path: isInMemory ? undefined : path, mode, parameters: [...parameters.keys()] };
+}
+
+/** Returns the file that libSQL opens for a name; undefined for a remote database, or one in memory. */
+export function libsqlPathOf(given: unknown): string | undefined {
+  return typeof given === 'string' && !LIBSQL_REMOTE.test(given) ? fileOf(given).path : undefined;
 }

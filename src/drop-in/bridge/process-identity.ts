@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import process from 'node:process';
-import { QuorateError } from '../../common/base/index.ts';
 import { Activity } from '../activity.ts';
 import type { Instance } from '../protocol.ts';
 import type { Settings } from '../settings.ts';
 import { report } from '../standard-error.ts';
+import { completeBackupsOnSigterm } from './before-sigterm.ts';
 import { Bridge, resultOf } from './bridge.ts';
 import { watchStartup } from './startup-end.ts';
 
@@ -29,15 +29,16 @@ export function ownLineage(): readonly string[] {
 export function thisInstance(settings: Settings): Instance {
   if (instance === undefined) {
     standBy(settings);
+    completeBackupsOnSigterm(settings);
     watchStartup(activity);
     instance = { lineage: ownLineage(), standbyToken, activity: activity.counters };
   }
   return instance;
 }
 
-/** With QUORATE_STANDBY, blocks until this is the active instance, and exits when it no longer is. Throws QuorateError. */
+/** With QUORATE_STANDBY=1, blocks until this is the active instance, and exits when it no longer is. Throws QuorateError. */
 export function standBy(settings: Settings): void {
-  if (standbyToken !== undefined || !wantsStandby()) return;
+  if (standbyToken !== undefined || !settings.standby) return;
   const bridge = Bridge.get();
   resultOf(bridge.exchange('join', [settings]));
   standbyToken = Number(process.env.QUORATE_STANDBY_TOKEN) || becomeActive(settings);
@@ -54,10 +55,4 @@ export function standBy(settings: Settings): void {
 function becomeActive(settings: Settings): number {
   const asClient = { ...settings, node: undefined };
   return resultOf<'becomeActive'>(new Bridge().exchange('becomeActive', [asClient, ownLineage()]));
-}
-
-function wantsStandby(): boolean {
-  const value = process.env.QUORATE_STANDBY?.trim() || '0';
-  if (value === '0' || value === '1') return value === '1';
-  throw new QuorateError('OPTIONS', `QUORATE_STANDBY is "${value}", but must be 1 or 0`);
 }

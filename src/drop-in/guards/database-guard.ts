@@ -21,7 +21,8 @@ export class DatabaseGuard implements StatementGuard {
   readonly #oldRows: OldRows | undefined;
   readonly #runsAlone: boolean;
 
-  constructor(database: Database, file: ReplicatedFile) {
+  /** `records` is the database with the records of the files. */
+  constructor(database: Database, file: ReplicatedFile, records: Database) {
     const { name } = database;
     this.#database = database;
     this.#runsAlone = file.instance.standbyToken !== undefined;
@@ -35,7 +36,7 @@ export class DatabaseGuard implements StatementGuard {
     const deletion = placeholderOf(file.realPath)?.deletion;
     if (deletion === undefined) oldRows.delete(name);
     else if (oldRows.get(name)?.deletion !== deletion)
-      oldRows.set(name, new OldRows(file, name, deletion));
+      oldRows.set(name, new OldRows(file, name, deletion, records));
     this.#oldRows = oldRows.get(name);
   }
 

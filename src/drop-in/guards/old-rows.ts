@@ -1,9 +1,11 @@
 import type { GuardedConnection } from '../../adapters/index.ts';
-import { QuorateError } from '../../common/base/index.ts';
+import type { Database } from '../../client/index.ts';
+import { ignore, ignoreFailure, QuorateError } from '../../common/base/index.ts';
 import { leavePlaceholder, placeholderOf } from '../../common/platform/index.ts';
 import { classify, foldCase, quoteIdentifier } from '../../common/sql/index.ts';
 import { naming } from '../file-selection.ts';
 import type { ReplicatedFile } from '../protocol.ts';
+import { DeletionRecord } from './deletion-record.ts';
 import { namesIn, USER_VERSION } from './migration-history.ts';
 
 const TABLES = `SELECT name FROM pragma_table_list WHERE schema = 'main' AND type IN ('table', 'virtual')
@@ -11,25 +13,27 @@ const TABLES = `SELECT name FROM pragma_table_list WHERE schema = 'main' AND typ
 const INDIRECT = "SELECT tbl_name, sql FROM sqlite_schema WHERE type IN ('view', 'trigger')";
 /** Stands for the pragma among the names of tables. */
 const VERSION = `pragma_${USER_VERSION}`;
+/** How long a statement waits for the record of the deletion, in ms. */
+const RECORD_MS = 5_000;
 
 /** Keeps a program from using the rows that its database had when its file was deleted. It may only remove them. */
 export class OldRows {
   readonly deletion: string;
   readonly #file: ReplicatedFile;
   readonly #database: string;
+  readonly #record: DeletionRecord;
   /** The tables that have such rows; undefined before the first statement. */
   #tables: readonly string[] | undefined;
   /** The same within each open transaction that has removed some. */
   readonly #uncommitted = new WeakMap<GuardedConnection, readonly string[]>();
+  /** True once the cluster and the placeholder say so too. */
+  areGone = false;
 
-  constructor(file: ReplicatedFile, database: string, deletion: string) {
+  constructor(file: ReplicatedFile, database: string, deletion: string, records: Database) {
     this.#file = file;
     this.#database = database;
     this.deletion = deletion;
-  }
-
-  get areGone(): boolean {
-    return this.#tables?.length === 0;
+    this.#record = new DeletionRecord(records, database, RECORD_MS);
   }
 
   /** Runs a statement of the program, or throws SQLITE_CANTOPEN. */
@@ -41,7 +45,7 @@ export class OldRows {
     const result = await execute();
     const tables = this.#uncommitted.get(connection) ?? this.#tables;
     if (tables === undefined) return result;
-    this.#keep(connection, await afterStatement(connection, sql, tables));
+    await this.#keep(connection, await afterStatement(connection, sql, tables));
     return result;
   }
 
@@ -54,19 +58,30 @@ export class OldRows {
     const named = await namesUsedBy(connection, sql);
     const used = tables.filter((table) => named.has(table));
     const [table] = used.length === 0 ? [] : await withRows(connection, used);
-    if (table !== undefined) throw this.#refusal(table);
-    this.#keep(
-      connection,
-      tables.filter((each) => !named.has(each)),
-    );
+    if (table === undefined) {
+      const remaining = tables.filter((each) => !named.has(each));
+      return await this.#keep(connection, remaining);
+    }
+    // An instance on another host may have removed the old rows, and written these.
+    if (this.#file.namedBy === 'setting' || (await this.#record.read()) !== null)
+      throw this.#refusal(table);
+    this.#tables = [];
+    await this.#keep(connection, []);
   }
 
-  #keep(connection: GuardedConnection, tables: readonly string[]): void {
-    if (connection.inTransaction) return void this.#uncommitted.set(connection, tables);
-    this.#tables = this.#tables?.filter((table) => tables.includes(table));
+  async #keep(connection: GuardedConnection, tables: readonly string[]): Promise<void> {
+    if (connection.inTransaction) this.#uncommitted.set(connection, tables);
+    else this.#tables = this.#tables?.filter((table) => tables.includes(table));
+    // A statement that has succeeded must not fail now. The next one tries again.
+    if (this.#tables?.length === 0 && !this.areGone) await this.#end().catch(ignoreFailure);
+  }
+
+  async #end(): Promise<void> {
+    await this.#record.end(this.deletion).catch(ignore('SQLITE_READONLY'));
     const { realPath } = this.#file;
-    if (this.areGone && placeholderOf(realPath)?.deletion === this.deletion)
+    if (placeholderOf(realPath)?.deletion === this.deletion)
       leavePlaceholder(realPath, this.#database);
+    this.areGone = true;
   }
 
   #refusal(table: string): QuorateError {

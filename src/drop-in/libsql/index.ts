@@ -1,6 +1,6 @@
 /* What `quorate/register` puts in place of the package `libsql`, through which `@libsql/client` opens its files. */
-import { withLocalDatabases } from '../bridge/index.ts';
-import { LibsqlDatabase, pathOf } from './libsql-database.ts';
+import { libsqlPathOf, withLocalDatabases } from '../bridge/index.ts';
+import { LibsqlDatabase } from './libsql-database.ts';
 import { SqliteError } from './libsql-errors.ts';
 
 export { Authorization } from './libsql-database.ts';
@@ -10,6 +10,6 @@ Object.defineProperty(LibsqlDatabase, 'name', { value: 'Database' });
 export const Database: typeof LibsqlDatabase = withLocalDatabases(LibsqlDatabase, {
   name: 'libsql',
   classes: { SqliteError },
-  pathOf,
+  pathOf: libsqlPathOf,
 });
 Database.prototype.constructor = Database;

@@ -1,7 +1,7 @@
 import { classify, isLibsqlAlterColumn, splitStatements, wordsOf } from '../../common/sql/index.ts';
 import { checkString } from '../better-sqlite3/checked-arguments.ts';
 import { withModes } from '../better-sqlite3/transaction-function.ts';
-import { fileOf, refusal, SyncConnection } from '../bridge/index.ts';
+import { fileOf, LIBSQL_REMOTE, refusal, SyncConnection } from '../bridge/index.ts';
 import { notSupported, SqliteError, sqliteErrorOf } from './libsql-errors.ts';
 import { checkOpen, LibsqlStatement } from './libsql-statement.ts';
 
@@ -14,14 +14,8 @@ interface Options {
 export const Authorization = { ALLOW: 0, DENY: 1 } as const;
 
 const CACHE_SIZE = -2_000;
-const REMOTE = /^(?:libsql|https?):\/\//;
 /** The pragmas and URI parameters that give libSQL a key. SQLite would ignore them, and leave the data unencrypted. */
 const KEY = /^(?:hex|text)?(?:re)?key$/;
-
-/** Returns the file that the constructor's first argument names; undefined for a remote database, or one in memory. */
-export function pathOf(given: unknown): string | undefined {
-  return typeof given === 'string' && !REMOTE.test(given) ? fileOf(given).path : undefined;
-}
 
 /** The class `Database` of the package `libsql`. */
 export class LibsqlDatabase {
@@ -35,7 +29,7 @@ export class LibsqlDatabase {
 
   constructor(name: string, options?: Options | null) {
     checkString(name);
-    if (REMOTE.test(name)) throw notSupported('remote');
+    if (LIBSQL_REMOTE.test(name)) throw notSupported('remote');
     if (options?.syncUrl) throw notSupported('sync');
     const { path, mode, parameters } = fileOf(name);
     if (options?.encryptionKey || parameters.some((each) => KEY.test(each)))

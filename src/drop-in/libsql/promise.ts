@@ -1,6 +1,6 @@
 /* What `quorate/register` puts in place of `libsql/promise`: the real one, for every database that is not replicated. */
-import { withLocalDatabases } from '../bridge/index.ts';
-import { LibsqlDatabase, pathOf } from './libsql-database.ts';
+import { libsqlPathOf, withLocalDatabases } from '../bridge/index.ts';
+import { LibsqlDatabase } from './libsql-database.ts';
 import { notSupported, SqliteError } from './libsql-errors.ts';
 
 export { Authorization } from './libsql-database.ts';
@@ -15,5 +15,5 @@ export const Database: typeof LibsqlDatabase = withLocalDatabases(
       throw notSupported('promise');
     },
   }),
-  { name: 'libsql/promise', classes: { SqliteError }, pathOf },
+  { name: 'libsql/promise', classes: { SqliteError }, pathOf: libsqlPathOf },
 );

@@ -8,7 +8,7 @@ import { noteDeletion } from '../bridge/index.ts';
 import { wrap } from './intercept-function.ts';
 
 type FileArguments = [path: PathLike, ...rest: unknown[]];
-type DeleteArguments = [path: PathLike, options?: RmOptions, ...rest: unknown[]];
+type DeleteArguments = [path: PathLike, options?: RmOptions];
 type MoveArguments = [from: PathLike, to: PathLike, ...rest: unknown[]];
 type WriteOptions = { readonly flag?: unknown } | null;
 type WriteArguments = [path: PathLike, data: unknown, options?: WriteOptions, ...rest: unknown[]];
@@ -53,17 +53,11 @@ function guard<Args extends unknown[]>(method: string, check: (...args: Args) =>
 
 /** Node's asynchronous `rm` calls `fs.unlink` for each file, so its directories need no blocking search. */
 function watchDeletions(): void {
-  for (const [owner, method] of [
-    [fs, 'unlink'],
-    [fs, 'unlinkSync'],
-    [fs.promises, 'unlink'],
-    [fs, 'rmSync'],
-  ] as const) {
-    wrap<DeleteArguments>(owner, method, (remove, path, ...rest) => {
-      noteDeletion(path, rest[0]?.recursive === true);
-      return remove(path, ...rest);
-    });
-  }
+  guard<FileArguments>('unlink', (path) => noteDeletion(path, false));
+  wrap<DeleteArguments>(fs, 'rmSync', (remove, path, options) => {
+    noteDeletion(path, options?.recursive === true);
+    return remove(path, options);
+  });
   guard<FileArguments>('truncate', (path) => noteEmptying(path));
   guard<FileArguments>('open', (path, flags) => {
     if (truncates(flags)) noteEmptying(path);

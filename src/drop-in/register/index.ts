@@ -7,15 +7,23 @@ import process from 'node:process';
 import { isMainThread } from 'node:worker_threads';
 import { QuorateError } from '../../common/base/index.ts';
 import { backgroundClock } from '../../common/platform/index.ts';
-import { Bridge, ownLineage, processSettings, standBy } from '../bridge/index.ts';
+import {
+  Bridge,
+  completeBackupsOnSigterm,
+  ownLineage,
+  processSettings,
+  standBy,
+} from '../bridge/index.ts';
 import { namesCluster } from '../settings.ts';
 import { report } from '../standard-error.ts';
+import { guardAddons } from './guard-addons.ts';
 import { guardPlaceholders } from './guard-placeholders.ts';
 import { replaceModules } from './replace-modules.ts';
 import { watchServers } from './watch-servers.ts';
 
 try {
   replaceModules();
+  guardAddons();
   guardPlaceholders();
   ownLineage();
   if (isMainThread) watchServers(backgroundClock, (message) => report('warn', message));
@@ -25,6 +33,7 @@ try {
     // The other members need this node for their majority, however late the program opens its database.
     if (settings.node !== undefined && isMainThread) Bridge.get().post('start', [settings]);
     if (isMainThread) standBy(settings);
+    completeBackupsOnSigterm(settings);
   }
 } catch (error) {
   if (!(error instanceof QuorateError)) throw error;

@@ -1,11 +1,9 @@
 import nodeModule from 'node:module';
-import { basename } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { rejectFailedCommits } from '../../adapters/index.ts';
 import { requireInstalled } from '../../host/index.ts';
 import { type DriverName, realDrivers } from '../bridge/index.ts';
-import { report } from '../standard-error.ts';
 import { wrap } from './intercept-function.ts';
 import { noteJest, replaceForJest } from './jest-loader.ts';
 import { driverAt, type Resolved } from './resolve-hooks.ts';
@@ -34,14 +32,6 @@ export function replaceModules(): void {
   replaceForJest();
   wrap<[name: string]>(process, 'getBuiltinModule', (original, name) =>
     name === 'node:sqlite' ? nodeModule.createRequire(process.execPath)(name) : original(name),
-  );
-  wrap<[module: object, path: string, ...rest: unknown[]]>(
-    process,
-    'dlopen',
-    (original, module, path, ...rest) => {
-      original(module, path, ...rest);
-      if (!realDrivers.isLoading) warnOfAddon(path);
-    },
   );
 }
 
@@ -101,16 +91,6 @@ function replaceForImport(): void {
       return url === undefined ? resolved : resolvedAs(url);
     },
   });
-}
-
-/** A bundled driver or a fork still has to load its addon. */
-function warnOfAddon(path: string): void {
-  const [, inPackage = basename(path)] = /.*node_modules(.*)/.exec(path) ?? [];
-  if (!/sqlite|libsql|sqlcipher/i.test(inPackage)) return;
-  report(
-    'warn',
-    `the application has loaded the SQLite addon ${path} past quorate/register. WHAT IT WRITES THROUGH THAT ADDON IS NOT REPLICATED. Only better-sqlite3, libsql, sqlite3 and node:sqlite are replaced, and a bundler must treat them as external`,
-  );
 }
 
 const knexClients = new WeakSet<object>();

@@ -10,6 +10,7 @@ import {
   writeWithToken,
 } from '../../adapters/index.ts';
 import { type ClusterClient, openConfiguredClient } from '../../app/index.ts';
+import type { Database as QuorateDatabase } from '../../client/index.ts';
 import { QuorateError, RESULT_CODES } from '../../common/base/index.ts';
 import { absolutePath } from '../../common/platform/index.ts';
 import {
@@ -101,6 +102,7 @@ const OPEN_MS = 30_000;
 
 /** This driver does not block, so it has a client on the program's own thread, even if the bridge's thread has a node. */
 let client: ClusterClient | undefined;
+let records: QuorateDatabase | undefined;
 
 async function open(path: string | undefined, mustExist: boolean): Promise<OpenedDatabase> {
   if (path === undefined)
@@ -110,13 +112,14 @@ async function open(path: string | undefined, mustExist: boolean): Promise<Opene
   const name = resultOf<'admit'>(await Bridge.get().request('admit', [file]));
   const { consistency } = file.settings;
   client ??= openConfiguredClient(file.settings, { keepsAlive: false });
+  records ??= client.database(file.settings.filesDatabase, {});
   const database = client.database(name, { consistency });
   const { standbyToken } = file.instance;
   if (standbyToken !== undefined) writeWithToken(database, standbyToken);
   if (consistency === 'session') await catchUp(database);
   return {
     database,
-    guard: new DatabaseGuard(database, file),
+    guard: new DatabaseGuard(database, file, records),
     reportBusy: activity.reporter(),
     settleOutcomes: true,
     resumesTransactions: true,

@@ -3,6 +3,7 @@ import { PartialScriptError } from '../../client/index.ts';
 import { messageOf, must, QuorateError } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { catchUp } from '../catch-up.ts';
+import { DatabaseGuard } from '../guards/index.ts';
 import {
   type Answer,
   type Calls,
@@ -65,13 +66,17 @@ const handlers: Handlers = {
   untilReplaced: (settings, token) => standby.untilReplaced(clusterOf(settings), token),
   admit,
   admitBackup: (file, source) => names.admitBackup(file, source, clusterOf(file.settings)),
+  recordDeletion: (path) => access && names.recordDeletion(path, access),
   async open(id, options) {
     const { source } = options;
     if (!('path' in source))
       return void connections.set(id, await BridgedConnection.inMemory(source, options));
     const cluster = clusterOf(source.settings);
     const name = await admit(source);
-    connections.set(id, new BridgedConnection(await cluster.database(name), options));
+    const { database, watch } = await cluster.database(name);
+    const records = await cluster.database(source.settings.filesDatabase);
+    const guard = new DatabaseGuard(database, source, records.database);
+    connections.set(id, new BridgedConnection({ database, watch, guard }, options));
     return name;
   },
   hideRegexp: (id) => connectionOf(id).hideRegexp(),

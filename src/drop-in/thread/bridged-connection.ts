@@ -22,7 +22,7 @@ import {
   type StatementDescription,
 } from '../../common/sql/index.ts';
 import { Activity } from '../activity.ts';
-import { DatabaseGuard } from '../guards/index.ts';
+import type { DatabaseGuard } from '../guards/index.ts';
 import {
   type Answer,
   COPIED_PAGES,
@@ -42,6 +42,8 @@ interface Place {
   readonly database: Database;
   /** Undefined for a database in memory, which is never without a leader. */
   readonly watch?: LeaderWatch;
+  /** Undefined for a database in memory, which needs no checks. */
+  readonly guard?: DatabaseGuard;
   close?(): Promise<void>;
 }
 
@@ -85,7 +87,7 @@ export class BridgedConnection {
     this.#place = place;
     this.#isReadOnly = isReadOnly;
     this.#settings = { busy_timeout: timeoutMs, cache_size: cacheSize };
-    this.#guard = 'path' in source ? new DatabaseGuard(database, source) : undefined;
+    this.#guard = place.guard;
     this.#connection = new DriverConnection({
       database,
       guard: this.#guard,

@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { ignore } from '../../common/base/index.ts';
 import {
   cannotOpen,
@@ -29,7 +28,7 @@ import {
 /** Decides which database a file stands for. DESIGN.md has the rules. */
 export class DatabaseFiles {
   /** The database of each real path that this thread has opened, and the reverse. */
-  readonly #names = new Map<string, string>();
+  readonly #opened = new Map<string, { readonly name: string; readonly file: ReplicatedFile }>();
   readonly #paths = new Map<string, string>();
 
   /** Returns the name of the database. Throws SQLITE_CANTOPEN if using it would hide or mix data. */
@@ -39,7 +38,7 @@ export class DatabaseFiles {
       throw linkWithOtherName(file);
     const records = new FileRecords(cluster, file);
     const content = contentOf(path);
-    const known = this.#names.get(path);
+    const known = this.#opened.get(path)?.name;
     // Another database's placeholder may have replaced the file since it was last opened.
     const isKnown = known !== undefined && known === (placeholderOf(path)?.database ?? known);
     const name = isKnown ? known : await databaseOf(file, content, records);
@@ -61,20 +60,30 @@ export class DatabaseFiles {
       (await records.hasObjects(name)) &&
       // Another process may have opened the file for the first time meanwhile.
       !isPlaceholder(path);
-    const isDeleted = findsData && file.wasDeleted;
     if (file.namedBy !== 'setting') warnIfCopied(file);
-    if (isDeleted && file.mustExist && content === 'missing') throw cannotOpen();
-    const earlierDeletion = keepsData ? undefined : placeholderOf(path)?.deletion;
-    if (!file.mustExist || content === 'placeholder' || isDeleted)
-      leavePlaceholder(path, name, isDeleted ? randomUUID() : earlierDeletion);
+    let deletion: string | undefined;
+    if (findsData && file.wasDeleted) deletion = await records.beginDeletion(name);
+    else if (keepsData) await records.forgetDeletion(name);
+    else if (isKnown && content === 'placeholder') deletion = placeholderOf(path)?.deletion;
+    else deletion = await earlierDeletion(path, name, records);
+    if (deletion !== undefined && file.mustExist && content === 'missing') throw cannotOpen();
+    if (!file.mustExist || content === 'placeholder' || deletion !== undefined)
+      leavePlaceholder(path, name, deletion);
     if (other === undefined) {
-      this.#names.set(path, name);
+      this.#opened.set(path, { name, file });
       this.#paths.set(name, path);
       const where = locationOf(file.settings);
       const note = findsData ? '. The file is new, but that database already has tables' : '';
       report('info', `${file.path} is the database "${name}" of the cluster at ${where}${note}`);
     }
     return name;
+  }
+
+  /** Records the deletion of a file that this thread has opened. A script that only cleans up must not stop the application. */
+  async recordDeletion(path: string, cluster: ClusterAccess): Promise<void> {
+    const opened = this.#opened.get(path);
+    if (opened !== undefined)
+      await new FileRecords(cluster, opened.file).beginDeletion(opened.name);
   }
 
   /**
@@ -86,13 +95,23 @@ export class DatabaseFiles {
     source: string | undefined,
     cluster: ClusterAccess,
   ): Promise<void> {
-    if (this.#names.has(file.realPath)) throw notABackupFile(file.realPath);
+    if (this.#opened.has(file.realPath)) throw notABackupFile(file.realPath);
     const records = new FileRecords(cluster, file);
     const wanted = file.namedBy === 'file name' ? nameOfFile(file.realPath) : file.name;
     const record = await records.find(wanted);
     if (record === undefined ? wanted === source : !record.isOwn) return;
     if (await records.hasObjects(record?.name ?? wanted)) throw notABackupFile(file.realPath);
   }
+}
+
+/** Returns the id of a deletion whose old rows may remain. The cluster's record counts, since other hosts change it too. */
+async function earlierDeletion(
+  path: string,
+  name: string,
+  records: FileRecords,
+): Promise<string | undefined> {
+  const recorded = await records.deletion(name, isPlaceholder(path));
+  return recorded === null ? undefined : (recorded ?? placeholderOf(path)?.deletion);
 }
 
 /** Somebody may have unpacked an archive and expect its data. But deployments copy placeholders too. */
@@ -169,7 +188,8 @@ async function admitSecondFile(
 /** Whether the database has a placeholder in another directory, and no setting says that this is intended. */
 function isSecondOnHost(file: ReplicatedFile, record: FileRecord): boolean {
   // Processes whose embedded nodes are peers are instances of one application.
-  if (file.defaultRoot === undefined || file.settings.node?.peers !== undefined) return false;
+  const hasPeers = (file.settings.node?.peers?.length ?? 0) > 1;
+  if (file.defaultRoot === undefined || hasPeers) return false;
   return isOfOtherFile(record, file);
 }
 

@@ -1,8 +1,10 @@
+import { randomUUID } from 'node:crypto';
 import { hasUnversionedMarkers } from '../../adapters/index.ts';
 import { type Database, isTransient } from '../../client/index.ts';
 import { codeOf, ignore, must, QuorateError } from '../../common/base/index.ts';
 import { placeholderOf } from '../../common/platform/index.ts';
 import { withoutLinks } from '../file-selection.ts';
+import { DeletionRecord } from '../guards/index.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import type { ClusterAccess } from './cluster-access.ts';
 import { packagePathOf } from './package-path.ts';
@@ -110,6 +112,36 @@ export class FileRecords {
       this.#findInPackage(records, Infinity),
     );
     return found?.name === name;
+  }
+
+  /** Records that the file of the database `name` is deleted, and returns the id of that deletion. */
+  async beginDeletion(name: string): Promise<string> {
+    const id = randomUUID();
+    // A name in QUORATE_FILES keeps the data at the next start. A read-only token cannot mean to delete any.
+    if (this.#file.namedBy !== 'setting') {
+      await this.#ask(this.#file.settings.filesDatabase, (records) =>
+        new DeletionRecord(records, name, Infinity).begin(id),
+      ).catch(ignore('SQLITE_READONLY'));
+    }
+    return id;
+  }
+
+  /** Returns what `DeletionRecord.read` does. If `isOptional`, the result is undefined during an outage. */
+  deletion(name: string, isOptional: boolean): Promise<string | null | undefined> {
+    const read = (records: Database) =>
+      new DeletionRecord(records, name, isOptional ? OPTIONAL_MS : Infinity).read();
+    return isOptional
+      ? this.#ifAvailable(read)
+      : this.#ask(this.#file.settings.filesDatabase, read);
+  }
+
+  /** Lets all instances use the rows of a deleted file again, unless the cluster does not answer. */
+  async forgetDeletion(name: string): Promise<void> {
+    await this.#ifAvailable(async (records) => {
+      const record = new DeletionRecord(records, name, OPTIONAL_MS);
+      const id = await record.read();
+      if (typeof id === 'string') await record.end(id);
+    });
   }
 
   /** Whether 0.1.0 build 6 was the first to write to the database. */

@@ -83,5 +83,5 @@ function importCommand({ path, settings }: ReplicatedFile, name: string): string
     const change = shellCommand`cd ${dirname(development.dir)} && NODE_ENV=development`;
     return [change, ...environment, shellCommand`node ${command}`].join(' ');
   }
-  return `${environment.join(' ')} ${shellCommand`node --require ${inPackage('quorate-register.cjs')} ${command}`}`;
+  return `${environment.join(' ')} QUORATE_STANDBY=0 ${shellCommand`node --require ${inPackage('quorate-register.cjs')} ${command}`}`;
 }

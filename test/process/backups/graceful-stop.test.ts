@@ -110,13 +110,12 @@ test('a member leaves the archive to the others, unless they stop too', async ()
   expect([await restoredRows(), warnings]).toEqual([2, []]);
 });
 
-test.each([
-  [
-    'quorate/register',
-    ['--import', 'quorate/register'],
-    "new (require('node:sqlite').DatabaseSync)(process.env.FILE).exec('insert into t values (1)'); process.exit(3)",
-  ],
-])('a process that exits under %s archives its writes', async (_, flags, script) => {
+const INSERT =
+  "new (require('node:sqlite').DatabaseSync)(process.env.FILE).exec('insert into t values (1)');";
+const STAY = "setInterval(() => {}, 1000); console.log('written');";
+
+/** Starts a program under quorate/register, on a node whose backups are complete. */
+async function registered(script: string, variables: NodeJS.ProcessEnv = {}): Promise<Program> {
   const { dir, address, start } = await newHost();
   await (await backedUp(await start())).close();
   const env = {
@@ -125,12 +124,65 @@ test.each([
     QUORATE_DIR: dir,
     QUORATE_ADDRESS: address,
     QUORATE_PEERS: address,
+    QUORATE_STANDBY: '0',
     QUORATE_BACKUP_EVERY: ONE_BACKUP.flag,
     QUORATE_BACKUP_TO: TO,
+    ...variables,
   };
-  const { code, stderr } = await new Program([process.execPath, ...flags, '-e', script], {
-    env,
-  }).finish();
+  return new Program([process.execPath, '--import', 'quorate/register', '-e', script], { env });
+}
+
+test('a process that exits under quorate/register archives its writes', async () => {
+  const { code, stderr } = await (await registered(`${INSERT} process.exit(3)`)).finish();
   expect(code, stderr).toBe(3);
   expect(await restoredRows()).toBe(1);
+});
+
+test.each([
+  ['has no handler', '', 1],
+  [
+    'raises it again if its handler is the only one, as signal-exit does',
+    `process.on('SIGTERM', function handler() {
+      if (process.listenerCount('SIGTERM') > 1) return;
+      process.off('SIGTERM', handler);
+      ${INSERT}
+      process.kill(process.pid, 'SIGTERM');
+    });`,
+    2,
+  ],
+])('SIGTERM archives the writes of a program that %s', async (_, handler, rows) => {
+  const program = await registered(`${INSERT} ${handler} ${STAY}`, { QUORATE_STANDBY: '1' });
+  await program.says('written');
+  expect(await program.stop()).toMatchObject({ signal: 'SIGTERM' });
+  expect(await restoredRows()).toBe(rows);
+});
+
+test.each([
+  ['SIGINT', {}],
+  ['SIGTERM', { QUORATE_BACKUP_EVERY: undefined, QUORATE_BACKUP_TO: undefined }],
+] as const)('%s ends synchronous code with the variables %o', async (signal, variables) => {
+  const endless = `${INSERT} require('node:fs').writeSync(1, 'written'); for (;;);`;
+  const program = await registered(endless, variables);
+  await program.says('written');
+  expect(await program.stop(signal)).toMatchObject({ signal });
+});
+
+test('SIGTERM ends a standby whose node makes backups', async () => {
+  const hosts = [await newHost(), await newHost()];
+  const both = hosts.map(({ dir, address }) => {
+    const env = {
+      ...s3.env,
+      QUORATE_DIR: dir,
+      QUORATE_ADDRESS: address,
+      QUORATE_PEERS: hosts.map((host) => host.address).join(),
+      QUORATE_STANDBY: '1',
+      QUORATE_BACKUP_EVERY: ONE_BACKUP.flag,
+      QUORATE_BACKUP_TO: TO,
+    };
+    return new Program([process.execPath, '--import', 'quorate/register', '-e', STAY], { env });
+  });
+  const waiting = await eventually('the active instance', async () =>
+    both.some(({ stdout }) => stdout !== '') ? both.find(({ stdout }) => stdout === '') : undefined,
+  );
+  expect(await waiting.stop()).toMatchObject({ signal: 'SIGTERM', stdout: '' });
 });

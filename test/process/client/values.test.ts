@@ -48,7 +48,7 @@ describe('through each API', () => {
 
   beforeAll(async () => {
     const program = fileURLToPath(new URL('values/round-trips.mjs', import.meta.url));
-    const env = { QUORATE_SERVERS: address, TZ: 'America/New_York' };
+    const env = { QUORATE_SERVERS: address, QUORATE_STANDBY: '0', TZ: 'America/New_York' };
     const lines = await outputOf(['--import', 'quorate/register', program], env);
     trips = lines.map((line) => JSON.parse(line));
   });

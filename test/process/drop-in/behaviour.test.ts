@@ -255,7 +255,12 @@ test.for(['remote', 'lease'])(
   'each pragma and its table agree, or one is refused: %s',
   async (kind) => {
     const QUORATE_ADDRESS = `127.0.0.1:${await freePort()}`;
-    const leased = { QUORATE_DIR: 'leased', QUORATE_ADDRESS, QUORATE_CONSISTENCY: 'lease' };
+    const leased = {
+      QUORATE_DIR: 'leased',
+      QUORATE_ADDRESS,
+      QUORATE_PEERS: QUORATE_ADDRESS,
+      QUORATE_CONSISTENCY: 'lease',
+    };
     const code = `
     const drivers = ${kind === 'lease' ? '[]' : "[queriesOn('forms.db'), ':memory:']"}.concat('forms.db').map((driver) => {
       if (typeof driver !== 'string') return driver;

@@ -12,6 +12,7 @@ import process from 'node:process';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { QuorateNode } from '../../../dist/index.js';
 import { DropInProject } from '../../support/processes/drop-in-project.ts';
+import { freeAddress } from '../../support/processes/processes.ts';
 import { Program, startInProcess, stopAll } from '../../support/processes/program.ts';
 
 /* An application finds its data after each ordinary kind of deployment, without any setting. */
@@ -48,7 +49,7 @@ function revise(directory: string): void {
 async function run(directory: string, cwd = directory, variables = {}) {
   mkdirSync(at(cwd), { recursive: true });
   const command = [process.execPath, '--require', 'quorate/register', at(`${directory}/index.js`)];
-  const env = { QUORATE_SERVERS: node.address, ...variables };
+  const env = { QUORATE_SERVERS: node.address, QUORATE_STANDBY: '0', ...variables };
   const { stdout, stderr } = await new Program(command, { cwd: at(cwd), env }).finish();
   return { rows: Number(stdout), stderr };
 }
@@ -93,6 +94,20 @@ test('the same path of another script is refused, until a setting says what is m
   expect(await run('another', 'two', { QUORATE_ROOT: '.' })).toEqual(finding(2));
   expect(await run('another', 'three', { QUORATE_FILES: 'other=notes.db' })).toEqual(finding(1));
   expect(await run('script', 'one')).toEqual(finding(3));
+});
+
+test('a single embedded node does not make two scripts one application', async () => {
+  const address = await freeAddress();
+  const single = {
+    QUORATE_SERVERS: undefined,
+    QUORATE_DIR: at('single'),
+    QUORATE_ADDRESS: address,
+    QUORATE_PEERS: address,
+  };
+  install('mine', "'single.db'");
+  install('yours', "'./single.db'");
+  expect(await run('mine', 'here', single)).toEqual(finding(1));
+  expect(await run('yours', 'there', single)).toEqual(finding(0, 'set QUORATE_ROOT'));
 });
 
 test('two installations share a database only if their packages have the same name', async () => {

@@ -317,6 +317,7 @@ test('an embedded node has scheduled backups, encryption and an HTTP port', asyn
     {
       QUORATE_DIR: 'embedded',
       QUORATE_ADDRESS: address,
+      QUORATE_PEERS: address,
       QUORATE_BACKUP_EVERY: '1s',
       QUORATE_BACKUP_TO: 'scheduled',
       QUORATE_KEY_FILE: write('key', '0123456789abcdef'.repeat(4)),

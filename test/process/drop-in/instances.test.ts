@@ -141,7 +141,7 @@ describe('starting in turn', () => {
   test('a process does not wait for its ancestors', async () => {
     const parent = start(`new Database('family.db');
       const [node, args] = child("require('better-sqlite3')('family.db')");
-      execFileSync(node, args, { env: { QUORATE_SERVERS: process.env.QUORATE_SERVERS } });
+      execFileSync(node, args, { env: { QUORATE_SERVERS: process.env.QUORATE_SERVERS, QUORATE_STANDBY: '0' } });
       execFileSync('sh', ['-c', '"$@"; exit $?', 'sh', node, ...args]);`);
     const stderr = expect.not.stringMatching(/(in|out of) turn/);
     expect(await parent.finish()).toMatchObject({ code: 0, stderr });

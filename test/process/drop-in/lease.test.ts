@@ -93,9 +93,11 @@ test("a query on the caller's thread follows the rules in TZ, or is refused", as
     do { isLocal = true; time = select.get('localtime'); } while (!isLocal);
     process.env.TZ = 'CET-1CEST';
     try { select.get('localtime'); } catch ({ cause }) { console.log(time, cause.code, select.get('+1 hour')); }`;
+  const address = `127.0.0.1:${await freePort()}`;
   const env = {
     QUORATE_DIR: 'node-zones',
-    QUORATE_ADDRESS: `127.0.0.1:${await freePort()}`,
+    QUORATE_ADDRESS: address,
+    QUORATE_PEERS: address,
     QUORATE_CONSISTENCY: 'lease',
   };
   const { stdout, stderr } = await project.start(program, env).finish();

@@ -31,7 +31,8 @@ afterAll(async () => {
 });
 
 async function embedded(dir: string): Promise<NodeJS.ProcessEnv> {
-  return { QUORATE_DIR: dir, QUORATE_ADDRESS: await freeAddress() };
+  const address = await freeAddress();
+  return { QUORATE_DIR: dir, QUORATE_ADDRESS: address, QUORATE_PEERS: address };
 }
 
 /** Runs a program, which must end by itself although it closes nothing. Returns what it gave to `print`. */
@@ -335,6 +336,8 @@ test('errors about TLS name the variables', async () => {
 test.for([
   [{ QUORATE_SERVERS: 'nowhere' }, 'not an address'],
   [{ QUORATE_SERVERS: '127.0.0.1:1', QUORATE_DIR: 'd' }, 'are both set'],
+  [{ QUORATE_DIR: 'd', QUORATE_ADDRESS: '127.0.0.1:1' }, 'set QUORATE_PEERS=127.0.0.1:1'],
+  [{ QUORATE_SERVERS: '127.0.0.1:1', QUORATE_STANDBY: undefined }, 'QUORATE_STANDBY is not set'],
 ] as const)('settings %j end the process with one line', async ([env, text]) => {
   const { code, stdout, stderr } = await project.start('console.log(1)', env).finish();
   expect([code, stdout, stderr.split('\n')]).toEqual([1, '', [expect.stringContaining(text), '']]);
@@ -444,6 +447,16 @@ describe('an embedded node', () => {
     await Promise.all([first.says('open'), sharer.says('open')]);
     const ended = await Promise.all([first, sharer, peer].map((each) => each.stop('SIGKILL')));
     for (const { stdout } of ended.slice(0, 2)) expect(stdout).toBe('waiting\nopen null\n');
+  });
+
+  test('that was started without peers keeps its data once it is its own peer', async () => {
+    const env = await embedded('formerly-alone');
+    const address = String(env.QUORATE_ADDRESS);
+    const alone = await startNode({ dir: join(project.root, 'formerly-alone'), address });
+    await alone.database('kept.db').execute('CREATE TABLE t AS SELECT 7 AS x');
+    await alone.close();
+    const code = "print(new Database('kept.db').prepare('SELECT x FROM t').pluck().get())";
+    expect(await run(code, env)).toEqual([7]);
   });
 
   test('is taken over by the next process when the first one ends', async () => {

@@ -122,7 +122,7 @@ test('a member and its clients reload their certificates, and a revoked token is
 test('under quorate/register, a node reloads its certificate, and a script with the same HTTP port uses it', async () => {
   const shop = new Shop();
   const [variables] = await memberVariables(1);
-  const env = { ...variables, ...TLS, QUORATE_HTTP: await freeAddress() };
+  const env = { ...variables, ...TLS, QUORATE_HTTP: await freeAddress(), QUORATE_STANDBY: '0' };
   writeFileSync(
     shop.path('app.cjs'),
     `new (require('node:sqlite').DatabaseSync)('app.db').exec('create table if not exists item (name)');

@@ -53,7 +53,10 @@ function project(): Shop {
 
 function start(shop: Shop, env: NodeJS.ProcessEnv, steps: string): Program {
   const command = [process.execPath, '--import', 'quorate/register', 'steps.mjs'];
-  return new Program([...command, ...steps.split(' ')], { cwd: shop.directory, env });
+  return new Program([...command, ...steps.split(' ')], {
+    cwd: shop.directory,
+    env: { QUORATE_STANDBY: '0', ...env },
+  });
 }
 
 async function counts(shop: Shop, env: NodeJS.ProcessEnv, steps: string): Promise<string> {

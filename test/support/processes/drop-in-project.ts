@@ -18,11 +18,14 @@ export class DropInProject {
     return this;
   }
 
-  /** Runs an ES module under `quorate/register`. `node` is the command that starts Node. */
+  /** Runs an ES module under `quorate/register`, by default not as a standby. `node` is the command that starts Node. */
   start(code: string, env: NodeJS.ProcessEnv, node = [process.execPath]): Program {
     const file = join(this.root, `program-${++this.#programs}.mjs`);
     writeFileSync(file, code);
-    return new Program([...node, '--import', 'quorate/register', file], { cwd: this.root, env });
+    return new Program([...node, '--import', 'quorate/register', file], {
+      cwd: this.root,
+      env: { QUORATE_STANDBY: '0', ...env },
+    });
   }
 }
 

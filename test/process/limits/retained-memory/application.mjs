@@ -30,6 +30,7 @@ await leader.ready();
 const follower = await startNode({ ...options, dir: 'follower', address: second, join: [first] });
 await follower.ready();
 process.env.QUORATE_SERVERS = first;
+process.env.QUORATE_STANDBY = '0';
 
 const work = [];
 for (const [title, open] of Object.entries(USES)) {
