@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { ProcessClock } from '../../../proof/sim/twins/scheduler.ts';
 import { story } from '../../../test/support/migrations/copies.ts';
 import { createClient } from '../client.ts';
-import type { Job } from '../types/index.ts';
+import type { Job, JobOptions } from '../types/index.ts';
 
 interface Run {
   readonly who: string;
@@ -167,4 +167,48 @@ test('with runImmediately: false, a new job waits for its time, and a time that 
     await world.sleep(5_000);
     expect(times).toEqual([passed + 20_000, passed + 40_000]);
     await restarted.close();
+  }));
+
+const HOUR_MS = 3_600_000;
+
+/** Returns the cron expression of a weekly job that was last due so many hours ago, and the same for a daily one. */
+function dueBefore(nowMs: number, hours: number) {
+  const time = new Date(nowMs - hours * HOUR_MS);
+  const cron = `${time.getUTCMinutes()} ${time.getUTCHours()} * * ${time.getUTCDay()}`;
+  return {
+    weekly: { cron },
+    daily: { every: '1d', at: time.toISOString().slice(11, 16) },
+  } as const;
+}
+
+test('a run counts for a changed schedule if it is nearer than half of either interval', () =>
+  story(78, async (world) => {
+    const database = world.client('a').database('app');
+    const nowMs = Number((await database.first('select unixepoch() * 1000 as now'))?.now);
+    const ago = (hours: number) => dueBefore(nowMs, hours);
+    const runsOf = async (name: string, ...releases: JobOptions[]): Promise<number> => {
+      let runs = 0;
+      for (const schedule of releases) {
+        const job = database.once(name, schedule, async () => void runs++);
+        await world.sleep(2_000);
+        await job.close();
+      }
+      return runs;
+    };
+    expect(await runsOf('later', ago(9).daily, ago(8).daily)).toBe(1);
+    expect(await runsOf('earlier', ago(9).daily, ago(10).daily)).toBe(1);
+    expect(await runsOf('zone', ago(9).daily, { ...ago(9).daily, timeZone: 'Europe/Vienna' })).toBe(
+      1,
+    );
+    expect(await runsOf('weekday', ago(60).weekly, ago(36).weekly)).toBe(1);
+    expect(await runsOf('far', ago(20).daily, ago(1).daily)).toBe(2);
+
+    // A job that ran daily until two days ago, and checked the weekday itself, has not done this week's work.
+    const ran = (hours: number) => ['was daily', nowMs - hours * HOUR_MS, 1];
+    for (const hours of [73, 49])
+      await database.execute(
+        'insert into __quorate_job (name, time, token) values (?, ?, ?)',
+        ran(hours),
+      );
+    expect(await runsOf('was daily', ago(1).weekly)).toBe(1);
   }));

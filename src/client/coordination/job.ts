@@ -10,7 +10,14 @@ import {
 import { NOW_MS } from '../../common/sql/index.ts';
 import { Call } from '../call.ts';
 import { hasCode, invalidArgument } from '../call-errors.ts';
-import type { BatchStatement, CallOptions, Job, JobOptions, Lock } from '../types/index.ts';
+import type {
+  BatchStatement,
+  CallOptions,
+  InValue,
+  Job,
+  JobOptions,
+  Lock,
+} from '../types/index.ts';
 import { isTransient, withTables } from './internal-tables.ts';
 import type { CoordinationDatabase } from './lease.ts';
 import type { Locks } from './lock.ts';
@@ -30,7 +37,7 @@ const GAP = 1_000;
 /** How long `close` waits for a running job to finish, in ms. */
 const CLOSE_MS = 15_000;
 
-const JOB_OPTIONS = ['every', 'at', 'timeZone', 'runImmediately', 'onError', 'signal'];
+const JOB_OPTIONS = ['every', 'at', 'cron', 'timeZone', 'runImmediately', 'onError', 'signal'];
 
 const TABLES = [
   `create table if not exists __quorate_job (
@@ -41,13 +48,22 @@ const TABLES = [
   ) without rowid`,
 ];
 const NOW = `select ${NOW_MS} as now`;
-const IS_PAST =
-  'exists (select 1 from __quorate_job_span where name = ?1 and ?2 between first and last)';
-const BEGUN = `
-  select exists (select 1 from __quorate_job where name = ?1 and time = ?2) or ${IS_PAST} as begun`;
+/**
+ * Whether the job ?1 has run for the due time ?2. A release may have changed its schedule, so a run for another time counts
+ * too if the two are within half an interval of both schedules. For the present one, that is from ?3 to ?4. The old one's
+ * interval was at most the distance from that run to any other.
+ */
+const HAS_RUN = `(
+  exists (
+    select 1 from __quorate_job as run where name = ?1 and time > ?3 and time <= ?4 and not exists (
+      select 1 from __quorate_job where name = ?1 and time <> run.time
+      and time > run.time - 2 * abs(?2 - run.time) and time < run.time + 2 * abs(?2 - run.time)
+    )
+  ) or exists (select 1 from __quorate_job_span where name = ?1 and ?2 between first and last))`;
+const BEGUN = `select ${HAS_RUN} as begun`;
 /** Records that a job's run has started. The unique key prevents a second run for the same scheduled time (ONCE). */
 const BEGIN = `
-  insert or ignore into __quorate_job (name, time, token) select ?1, ?2, ?3 where not ${IS_PAST}`;
+  insert or ignore into __quorate_job (name, time, token) select ?1, ?2, ?5 where not ${HAS_RUN}`;
 /** Marks the time before a new job was registered as done. No lock has the token 0, so no instance runs the job for it. */
 const SKIP_FIRST = `
   insert into __quorate_job (name, time, token) select ?1, ?2, 0
@@ -59,9 +75,9 @@ const OLD = `
 /**
  * Returns SQL that keeps one row for each of a job's newest `RUNS_KEPT` runs, and merges older runs into time ranges.
  */
-const prune = (everyMs: number): readonly string[] => [
+const prune = (intervalMs: number): readonly string[] => [
   `update __quorate_job_span set last = max(last, (select max(time) ${OLD})) where name = ?1
-  and exists (select 1 ${OLD} and time between first and last + ${GAP * everyMs})`,
+  and exists (select 1 ${OLD} and time between first and last + ${GAP * intervalMs})`,
   `insert or ignore into __quorate_job_span select name, time, time ${OLD}
   and not exists (select 1 from __quorate_job_span as span where span.name = ?1 and time between first and last)`,
   `delete ${OLD}`,
@@ -132,7 +148,7 @@ export class ScheduledJob implements Job {
   async #untilNext(): Promise<number> {
     const { now, last, next } = await this.#times();
     const row = await withTables(this.#database, TABLES, () =>
-      this.#database.first(BEGUN, [this.#name, last], this.#atLeader),
+      this.#database.first(BEGUN, this.#runAt(last, next), this.#atLeader),
     );
     return Number(row?.begun) === 0 ? 0 : next - now;
   }
@@ -146,16 +162,22 @@ export class ScheduledJob implements Job {
     return { now, ...this.#schedule.around(now) };
   }
 
+  /** Returns the parameters of `HAS_RUN` for the due time `last`. */
+  #runAt(last: number, next: number): readonly InValue[] {
+    const before = this.#schedule.around(last - 1).last;
+    return [this.#name, last, (before + last) / 2, (last + next) / 2];
+  }
+
   get #atLeader(): CallOptions {
     return { readFrom: 'leader', signal: this.#controller.signal };
   }
 
   /** Records a job's start and runs it, unless it has already run for this due time. True if the job threw. */
   async #begin(lock: Lock): Promise<boolean> {
-    const { last } = await this.#times();
+    const { last, next } = await this.#times();
     const statements: BatchStatement[] = [
-      [BEGIN, [this.#name, last, lock.token]],
-      ...prune(this.#schedule.everyMs).map((sql): BatchStatement => [sql, [this.#name]]),
+      [BEGIN, [...this.#runAt(last, next), lock.token]],
+      ...prune(next - last).map((sql): BatchStatement => [sql, [this.#name]]),
       [NEWEST, [this.#name]],
     ];
     if (this.#options.runImmediately === false)

@@ -47,6 +47,28 @@ test('a job whose time is skipped by a clock change at midnight runs on the next
   expect(schedule.around(next).last).toBe(next);
 });
 
+test.each([
+  ['0 3 * * MON', '2026-03-23 03:00', '2026-03-30 03:00'],
+  ['30 2 * * SUN', '2026-03-22 02:30', '2026-03-29 03:00'],
+  ['0 0 1 * *', '2026-03-01 00:00', '2026-04-01 00:00'],
+  ['0 18 L * *', '2026-02-28 18:00', '2026-03-31 18:00'],
+  ['@yearly', '2026-01-01 00:00', '2027-01-01 00:00'],
+])('the cron expression %s is due at local times', (cron, ...expected) => {
+  const timeZone = 'Europe/Vienna';
+  const { around } = scheduleOf({ cron, timeZone });
+  const { last, next } = around(Date.UTC(2026, 2, 27, 12, 0, 0, 7));
+  expect([last, next].map((time) => shown(timeZone, time))).toEqual(expected);
+  expect([around(next - 1), around(next).last]).toEqual([{ last, next }, next]);
+});
+
+test('a cron job runs once in the hour that is repeated, and has the times of the same daily job', () => {
+  const timeZone = 'America/New_York';
+  const cron = scheduleOf({ cron: '30 1 * * *', timeZone });
+  const daily = scheduleOf({ every: '1d', at: '01:30', timeZone });
+  for (let now = Date.UTC(2026, 9, 31, 20); now < Date.UTC(2026, 10, 2); now += HOUR_MS / 4)
+    expect(cron.around(now)).toEqual(daily.around(now));
+});
+
 test('intervals are counted from 1970', () => {
   const { around } = scheduleOf({ every: '90s' });
   expect(around(179_999)).toEqual({ last: 90_000, next: 180_000 });
@@ -58,6 +80,13 @@ test.each([
   [{ every: '1d', at: '24:00' }, "'18:30', not '24:00'"],
   [{ every: '1d', at: '03:00', timeZone: 'Wien' }, "'Europe/Vienna', not 'Wien'"],
   [{ every: '1d', timeZone: 'Europe/Vienna' }, "at: '03:00'"],
+  [{}, "{ cron: '0 3 * * MON' }"],
+  [{ cron: '0 3 * * *', every: '1d' }, "remove 'every'"],
+  [{ cron: '0 0 3 * * *' }, 'five fields'],
+  [{ cron: '0 25 * * *' }, 'hour: 25'],
+  [{ cron: '0 0 30 2 *' }, 'no time'],
+  [{ cron: '2027-01-01T03:00:00' }, 'no time'],
+  [{ cron: '0 3 * * *', timeZone: 'Wien' }, "not 'Wien'"],
 ] as const)('refuses %j', (options, text) => {
   expect(() => scheduleOf(options)).toThrow(text);
 });
