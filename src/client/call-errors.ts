@@ -91,7 +91,7 @@ export function withOutcome(
 }
 
 /** Returns a copy of the error that says which statement of a batch has failed. */
-export function atStatement(error: QuorateError, statementIndex: number): QuorateError {
+export function atStatement(error: QuorateError, statementIndex: number | undefined): QuorateError {
   return changed(error, { statementIndex });
 }
 

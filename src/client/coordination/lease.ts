@@ -138,6 +138,8 @@ const ABANDON = [
 export interface CoordinationDatabase extends Database {
   readonly context: {
     readonly deadlines: Deadlines;
+    /** Tells the handles of this client from those of others. */
+    readonly deadlocks: object;
     readonly random: Random;
     readonly logWatcher: LogWatcher;
     readonly feedStarts: FeedStarts;

@@ -2,11 +2,13 @@ import {
   AN_OBJECT,
   type Clock,
   checkOption,
+  type Outcome,
   onAbort,
   pause,
   QuorateError,
   refuseUnknownOptions,
   type Timer,
+  withResolvers,
 } from '../../common/base/index.ts';
 import { Call } from '../call.ts';
 import { atStatement, closedError, hasCode, invalidArgument, withOutcome } from '../call-errors.ts';
@@ -20,6 +22,7 @@ import type {
   Transaction,
   TransactionOptions,
 } from '../types/index.ts';
+import { type Fence, runFenced } from './fences.ts';
 import { CHECK_LOCK, hasLostLock } from './internal-tables.ts';
 import { Leases, type TakeOptions } from './lease.ts';
 
@@ -99,14 +102,25 @@ class HeldLock implements Lock {
   async run<T>(work: (lock: Lock) => Promise<T>): Promise<T> {
     this.#restartGiveUpTimer(this.#clock.now());
     this.#scheduleHeartbeat();
-    let wasHeld = false;
+    const released = withResolvers<boolean>();
+    const fence: Fence = {
+      name: this.name,
+      token: this.token,
+      handle: this.#leases.database,
+      isRunning: () => !this.#isReleased,
+      wasReleased: released.promise,
+      refusal: () => this.#refusal('rolled-back'),
+    };
+    let wasHeld: boolean | undefined;
     let result: T;
     try {
-      result = await work(this);
+      result = await runFenced(fence, () => work(this));
     } finally {
       wasHeld = await this.#release();
+      released.resolve(wasHeld === true);
     }
-    if (!wasHeld) throw lost();
+    // A lock that could not be released expires by itself, now that its heartbeats have stopped.
+    if (!(wasHeld ?? !this.signal.aborted)) throw lost();
     return result;
   }
 
@@ -167,17 +181,19 @@ class HeldLock implements Lock {
     if (!this.#isReleased) this.#controller.abort(reason);
   }
 
-  /** Releases the lock. Returns true if it is certain that nobody else has held the lock meanwhile. */
-  async #release(): Promise<boolean> {
+  /** Releases the lock. Returns whether it was still held; undefined = the leader has not answered. */
+  #release(): Promise<boolean | undefined> {
     this.#isReleased = true;
     this.#heartbeatTimer?.cancel();
     this.#giveUpTimer?.cancel();
-    try {
-      return await this.#leases.release(this.token);
-    } catch {
-      // Releasing the lock has failed, but the lock expires by itself now that its heartbeats have stopped.
-      return !this.signal.aborted;
-    }
+    return this.#leases.release(this.token).catch(() => undefined);
+  }
+
+  /** Aborts the signal, and returns the error for a write that the database has refused. */
+  #refusal(outcome: Outcome): QuorateError {
+    const reason = lost();
+    this.lose(reason);
+    return withOutcome(reason, outcome);
   }
 
   async execute(sql: string, args?: Args, options?: CallOptions): Promise<ResultSet> {
@@ -216,10 +232,8 @@ class HeldLock implements Lock {
       return await write();
     } catch (error) {
       if (!hasLostLock(error)) throw explainOlderLeader(error);
-      const reason = lost();
-      this.lose(reason);
       // With an idempotency key, an earlier attempt may have been committed while the lock was still held.
-      throw withOutcome(reason, error.outcome ?? 'rolled-back');
+      throw this.#refusal(error.outcome ?? 'rolled-back');
     }
   }
 }

@@ -96,7 +96,8 @@ export function beginsConcurrent({ kind, statements }: RequestStatements): boole
   return control?.mode === 'concurrent' && control.isAlone;
 }
 
-function textsOf({ kind, statements }: RequestStatements): string[] {
+/** Returns the SQL of each statement, also for a script. */
+export function textsOf({ kind, statements }: RequestStatements): string[] {
   const texts = statements.map(({ sql }) => sql);
   return kind === 'script' ? texts.flatMap((sql) => splitStatements(sql)) : texts;
 }

@@ -1,0 +1,128 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { must, QuorateError, sharedValue } from '../../common/base/index.ts';
+import { isInternalName } from '../../common/migration-rules/index.ts';
+import { classify, quoteText } from '../../common/sql/index.ts';
+import { atStatement } from '../call-errors.ts';
+import type { RowsHandler, RunRequest, RunResponse, StatementText } from '../links/link.ts';
+import { countersOf } from '../links/statement-context.ts';
+import { changesData, textsOf } from '../links/statement-effects.ts';
+import { withoutParameters } from '../rows/values.ts';
+import { hasLostLock, isMissingInternalTable } from './internal-tables.ts';
+
+/*
+ * Fences the writes that a lock's callback makes, whichever handle or ORM makes them: each commits only together with a
+ * statement that fails unless the lock is still held (LOCK). The callback is known by its async context.
+ */
+
+/** A database, session or connection. All handles of a client share its `deadlocks`. */
+interface Handle {
+  readonly name: string;
+  readonly context: { readonly deadlocks: object };
+}
+
+/** A lock whose callback has started the running code. */
+export interface Fence {
+  readonly name: string;
+  readonly token: number;
+  /** The handle that has taken the lock. */
+  readonly handle: Handle;
+  /** False once the callback has ended. A timer or a queue may keep its context for ever. */
+  isRunning(): boolean;
+  /** Resolves after the callback has ended: to true if the leader has confirmed that the lock was held until then. */
+  readonly wasReleased: Promise<boolean>;
+  /** Aborts the lock's signal, and returns LOCK_LOST for a write. */
+  refusal(): QuorateError;
+}
+
+const BEGIN = withoutParameters('begin immediate');
+const ROLLBACK = withoutParameters('rollback');
+const NONE: readonly Fence[] = [];
+const enclosing = sharedValue('lock-fences', () => new AsyncLocalStorage<readonly Fence[]>());
+
+/** Runs the callback of a lock. */
+export function runFenced<T>(fence: Fence, callback: () => Promise<T>): Promise<T> {
+  const outer = enclosing.getStore()?.filter((each) => each.isRunning()) ?? NONE;
+  // A query builder that the callback returns starts only when it is awaited, so that must happen in the context.
+  return enclosing.run([...outer, fence], async () => await callback());
+}
+
+/** Returns the locks of a handle's database whose callbacks are making the current call, outermost first. */
+export function enclosingFences({ name, context }: Handle): readonly Fence[] {
+  const isOwn = ({ handle, isRunning }: Fence): boolean =>
+    isRunning() && handle.name === name && handle.context.deadlocks === context.deadlocks;
+  return enclosing.getStore()?.filter(isOwn) ?? NONE;
+}
+
+/** Whether a request changes the application's data. Quorate's own writes, such as heartbeats, must go on without a lock. */
+export function needsFences(run: RunRequest): boolean {
+  const changes = (sql: string): boolean =>
+    changesData(sql) && !isInternalName(classify(sql).target?.name ?? '');
+  return run.write && run.kind !== 'schema' && textsOf(run).some(changes);
+}
+
+/** Returns a statement that fails unless the lock is held. It has no parameters, so that a script can begin with it. */
+export function fenceStatement({ name, token }: Fence): StatementText {
+  return withoutParameters(`insert into __quorate_fence values (${quoteText(name)}, ${token})`);
+}
+
+function meansNotHeld(error: unknown): boolean {
+  return hasLostLock(error) || isMissingInternalTable(error);
+}
+
+/**
+ * Handles the failure of a fence's statement. Returns only if the write has merely been overtaken by the lock's release,
+ * as one that the callback has not awaited. Otherwise throws LOCK_LOST, or `error` if that has another cause.
+ */
+export async function requireReleased(fence: Fence, error: unknown): Promise<void> {
+  if (!meansNotHeld(error)) throw error;
+  if (fence.isRunning() || !(await fence.wasReleased)) throw fence.refusal();
+}
+
+/** Where a write outside `transaction()` runs: on any connection, or on a dedicated one without or with an open transaction. */
+type Connection = 'shared' | 'dedicated' | 'in-transaction';
+
+/** Sends a request behind its fences, if it needs them, and returns the result or error of that request alone. */
+export async function sendFenced(
+  run: RunRequest,
+  fences: readonly Fence[],
+  connection: Connection,
+  send: (run: RunRequest) => Promise<RunResponse>,
+): Promise<RunResponse> {
+  const isRefused = connection === 'shared' && readsMissingCounters(run.statements[0]);
+  if (fences.length === 0 || !needsFences(run) || isRefused) return await send(run);
+  const checks = fences.map(fenceStatement);
+  // A script's fences are rolled back, so that they do not count as a change that a failed script has left.
+  const isWrapped = run.kind === 'script' && connection !== 'in-transaction';
+  const before = isWrapped ? [BEGIN, ...checks, ROLLBACK] : checks;
+  try {
+    const end = await send(withStatementsBefore(run, before));
+    return { ...end, results: end.results.slice(before.length) };
+  } catch (error) {
+    if (!(error instanceof QuorateError) || error.statementIndex === undefined) throw error;
+    const fence = fences[checks.indexOf(before[error.statementIndex])];
+    const ownIndex = Math.max(0, error.statementIndex - before.length);
+    if (fence === undefined || !meansNotHeld(error))
+      throw atStatement(error, run.kind === 'statement' ? undefined : ownIndex);
+    await requireReleased(fence, error);
+    const others = fences.filter((each) => each !== fence);
+    return await sendFenced(run, others, connection, send);
+  }
+}
+
+/** The server refuses such a first statement. Behind a fence, it would run, and get the fence's counters. */
+function readsMissingCounters({ sql, parameters }: StatementText): boolean {
+  return classify(sql).readsCounters() && countersOf(parameters) === undefined;
+}
+
+function withStatementsBefore(run: RunRequest, before: readonly StatementText[]): RunRequest {
+  const { rows: ownRows, statements } = run;
+  const rows = (): RowsHandler => {
+    const take = must(ownRows)();
+    return (index, ...rest) => take(index - before.length, ...rest);
+  };
+  const shifted = { ...run, rows: ownRows && rows };
+  if (run.kind !== 'script')
+    return { ...shifted, kind: 'batch', statements: [...before, ...statements] };
+  const sql = [...before, ...statements].map((each) => each.sql).join(';\n');
+  return { ...shifted, statements: [{ ...statements[0], sql }] };
+}
