@@ -145,7 +145,10 @@ export const PIPELINED_KINDS: Readonly<Record<string, Kind>> = {
   },
   'pipelined-wait': { title: 'each waits for 5 ms', prepare: endingWith(1, () => sleep(5)) },
   'pipelined-drizzle': { title: 'Drizzle', prepare: throughDrizzle },
-  'pipelined-knex': { title: 'Knex', prepare: knexWith({}) },
+  'pipelined-knex': {
+    title: 'Knex without `settleOutcomes`',
+    prepare: knexWith({ settleOutcomes: false }),
+  },
   'pipelined-knex-settled': {
     title: 'Knex with `settleOutcomes`',
     prepare: knexWith({ settleOutcomes: true }),

@@ -185,7 +185,7 @@ export function adapterApis(node: DatabaseSource): readonly Api[] {
   };
   return Object.entries(apis).map(([name, open]) => ({
     name,
-    settlesOutcomes: open === openSqlite3,
+    settlesOutcomes: true,
     open: (database) => open(node, database),
   }));
 }

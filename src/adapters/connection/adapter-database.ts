@@ -4,7 +4,7 @@ import {
   type CallOptions,
   changesData,
   countersOf,
-  hasSafeDefaults,
+  isOwnHandle,
   type ResultSet,
   type Row,
   type Transactional,
@@ -48,7 +48,7 @@ export class AdapterDatabase<D extends object = Row> {
 
   constructor(
     database: Transactional<D>,
-    settles = hasSafeDefaults(database),
+    settles = isOwnHandle(database),
     reportsFailedRollback = false,
   ) {
     refuseOtherVersion(database, 'a database');

@@ -1,4 +1,4 @@
-import { hasSafeDefaults, scriptFailure, type Transactional } from '../../client/index.ts';
+import { isOwnHandle, scriptFailure, type Transactional } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify, placeholdersOf, splitStatements } from '../../common/sql/index.ts';
 import { AdapterConnection } from './adapter-connection.ts';
@@ -20,7 +20,7 @@ export interface ScriptConnection {
 export async function executeScript(
   database: Transactional<object>,
   sql: string,
-  settles = hasSafeDefaults(database),
+  settles = isOwnHandle(database),
   driverDefaults = false,
 ): Promise<void> {
   if (!settles || splitStatements(sql).some(needsWholeScript))

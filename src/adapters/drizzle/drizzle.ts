@@ -16,8 +16,7 @@ export interface Config<T extends Tables = Record<string, never>> extends Drizzl
   readonly database: AnyDatabase;
   /**
    * Whether a write whose answer is lost in a failover finds out what became of it, instead of failing with an unknown
-   * outcome. Each commit then also updates a row of an internal table. Default: true for a database from
-   * `openDatabase`, otherwise false.
+   * outcome. Each commit then also updates a row of an internal table. Default true.
    */
   readonly settleOutcomes?: boolean | undefined;
   /**

@@ -25,8 +25,7 @@ export interface QuorateClientConfig {
   readonly transaction?: OrmTransactionOptions | undefined;
   /**
    * Whether a write whose answer is lost in a failover finds out what became of it, instead of failing with an unknown
-   * outcome. Each commit then also updates a row of an internal table. Default: true for a database from
-   * `openDatabase`, otherwise false.
+   * outcome. Each commit then also updates a row of an internal table. Default true.
    */
   readonly settleOutcomes?: boolean | undefined;
   /**

@@ -11,7 +11,7 @@ import { QuorateDialect } from '../../../dist/adapters/kysely/index.js';
 import { createClient } from '../../../dist/adapters/libsql/index.js';
 import { PrismaQuorate } from '../../../dist/adapters/prisma/index.js';
 import { schemaAccess } from '../../../dist/client/index.js';
-import { type Database, openDatabase, type PlainRow } from '../../../dist/index.js';
+import { type Database, openDatabase, type PlainRow, startNode } from '../../../dist/index.js';
 import { longTest } from '../../../test/support/long-test.ts';
 import { freePort } from '../../../test/support/processes/processes.ts';
 import { directoryForFile, directoryForTest } from '../../../test/support/temporary-directory.ts';
@@ -188,7 +188,9 @@ const WRITES: Record<
 };
 
 test.for(Object.keys(WRITES))('%s settles outcomes unless it is told not to', async (adapter) => {
-  await using database = await openDatabase(SHOP);
+  await using node = await startNode({ temporary: true });
+  const database = node.database('shop');
+  await database.execute('create table item (name)');
   const markers = () => database.query("select 1 from pragma_table_info('__quorate_key_marker')");
   await WRITES[adapter]({ database, settleOutcomes: false });
   expect(await markers()).toEqual([]);

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import process from 'node:process';
-import { graceOf, schemaAccess } from '../../client/index.ts';
+import { graceOf } from '../../client/index.ts';
 import type { CloseOptions, Database, DatabaseOptions, Schema } from '../../client/public.ts';
 import {
   notReady,
@@ -99,7 +99,6 @@ export class ProcessDatabases {
     cluster: ProcessCluster,
     development: Opened['development'],
   ): ApplicationDatabase & Checked {
-    schemaAccess(database).hasSafeDefaults = true;
     const closeHandle = database.close.bind(database);
     let closing: Promise<void> | undefined;
     const readiness = async (): Promise<Readiness> => {

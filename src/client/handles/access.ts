@@ -107,9 +107,9 @@ export async function withDatabaseNamed<T>(
   return await use(database).finally(() => database.close());
 }
 
-/** Whether adapters default to `settleOutcomes` and `strictDates`. False for an application's wrapper of a database. */
-export function hasSafeDefaults(handle: object | undefined): boolean {
-  return handle instanceof TransactionalHandle && databaseHandleOf(handle).hasSafeDefaults;
+/** False for an application's wrapper of a database, on which adapters cannot settle outcomes. */
+export function isOwnHandle(handle: object | undefined): boolean {
+  return handle instanceof TransactionalHandle;
 }
 
 /** Emits a process warning for a programming mistake that an adapter has noticed on this database. */
