@@ -3,6 +3,7 @@ import {
   type BatchStatement,
   type CallOptions,
   changesData,
+  finishCalls,
   noteNoEffect,
   type ResultSet,
   type Row,
@@ -88,6 +89,7 @@ export class AdapterTransaction<D extends object = Row> {
   }
 
   async #commitWith(marker: Marker, database: Transactional<D>): Promise<void> {
+    await finishCalls(this.handle);
     const isRecorded = await marker.recordIn(this.handle);
     try {
       if (isRecorded) await this.#check?.beforeCommit(this.handle);

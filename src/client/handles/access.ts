@@ -91,6 +91,11 @@ export function abortCallback(transaction: Transaction<object>): void {
   if (transaction instanceof TransactionHandle) transaction.abortCallback();
 }
 
+/** See `TransactionHandle.finishCalls`. */
+export async function finishCalls(transaction: Transaction<object>): Promise<void> {
+  if (transaction instanceof TransactionHandle) await transaction.finishCalls();
+}
+
 /** Records that a commit of unknown outcome has turned out to have no effect, so that the transaction may run again. */
 export function noteNoEffect(transaction: Transaction<object>): void {
   if (transaction instanceof TransactionHandle) transaction.noteNoEffect();
