@@ -17,6 +17,7 @@ import { directoryForFile } from '../support/temporary-directory.ts';
 import { expectOrdinaryTransactions } from './concurrent-fallback.ts';
 import { convertToFormat1, FORMAT_1, formatsIn } from './log-formats.ts';
 import { buildPeers, interoperabilityRequired, type Peers } from './peers.ts';
+import { expectSettledWrites } from './settled-writes.ts';
 
 const root = directoryForFile('interop');
 const running: NodeProcess[] = [];
@@ -298,7 +299,9 @@ describe.skipIf(typeof built === 'string')(
       expect(await shell(everybody, 'mixed.db', 'SELECT count(*) AS n FROM t')).toContain('80');
       await shell(everybody, 'mixed.db', "INSERT INTO t (v) VALUES ('written under C')");
       const db = connect({ servers: [c.address], database: 'mixed.db' });
-      await expectOrdinaryTransactions(db).finally(() => db.close());
+      await expectOrdinaryTransactions(db)
+        .then(() => expectSettledWrites(db))
+        .finally(() => db.close());
       await eventually('a transfer back', () => cluster(everybody, 'transfer', '1'));
       await eventually('Quorate to lead again', async () =>
         (await leaderAmong(everybody)) === first ? true : undefined,

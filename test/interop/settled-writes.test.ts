@@ -1,0 +1,36 @@
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { createClient } from '../../src/adapters/libsql/index.ts';
+import { connect } from '../../src/index.ts';
+import { freePort, NodeProcess } from '../support/processes/processes.ts';
+import { directoryForFile } from '../support/temporary-directory.ts';
+import { buildRelease, RELEASE_0_8 } from './earlier-releases.ts';
+import { expectSettledWrites } from './settled-writes.ts';
+
+const root = directoryForFile('settled-writes');
+
+test('writes are settled before and after the upgrade of a leader that stores no results, and after a downgrade', async () => {
+  await buildRelease(RELEASE_0_8, join(root, 'release'));
+  const older = join(root, 'release/bin/quorate.js');
+  const port = await freePort();
+  await using database = connect({ servers: [`127.0.0.1:${port}`], database: 'app' });
+  const client = createClient({ database });
+  for (const [i, program] of [older, undefined, older].entries()) {
+    const leader = NodeProcess.inPlace(port, join(root, 'node'), [], program);
+    onTestFinished(async () => {
+      await leader.stop('SIGKILL');
+    });
+    await leader.start();
+    // This write is sent before the client knows the leader's release.
+    const [, { rows }] = await client.batch(
+      [
+        'create table if not exists start (n)',
+        'insert into start values (1) returning rowid as id',
+      ],
+      'write',
+    );
+    expect(rows[0].id).toBe(i + 1);
+    await expectSettledWrites(database);
+    await leader.stop();
+  }
+});
