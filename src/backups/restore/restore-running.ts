@@ -96,6 +96,7 @@ export async function restoreFromSource(
       source: content,
       approval,
       replaces: options.replace ?? as === undefined,
+      repeatMigrations: options.repeatMigrations,
       tables,
       signal,
       progress,

@@ -6,7 +6,12 @@ import type { Command } from '../command.ts';
 import { CONNECTION_OPTIONS, connectionOf, withDatabase } from '../connection-options.ts';
 import { withDevelopmentNode } from '../development-node.ts';
 import { pagesText } from '../terminal/page-progress.ts';
-import { confirmReplacement, existingAmong, type UndoCommand, YES_OPTION } from './replacement.ts';
+import {
+  confirmReplacement,
+  existingAmong,
+  REPLACEMENT_OPTIONS,
+  type UndoCommand,
+} from './replacement.ts';
 import { type RestoreProgress, withRestoreProgress } from './restore-progress.ts';
 
 export const copyCommand: Command = {
@@ -20,7 +25,7 @@ export const copyCommand: Command = {
   options: {
     ...CONNECTION_OPTIONS,
     '--replace': 'replace TO if it exists',
-    ...YES_OPTION,
+    ...REPLACEMENT_OPTIONS,
     '--json': 'print JSON',
   },
   examples: [
@@ -62,7 +67,12 @@ async function copy(
     undoCommand = await confirmReplacement({ input, cluster, progress, signal }, what, to);
     if (undoCommand === undefined) return 1;
   }
-  const copied = await database.copyTo(to, { replace, signal, progress: progress.pagesOf(to) });
+  const copied = await database.copyTo(to, {
+    replace,
+    repeatMigrations: input.has('repeat-migrations'),
+    signal,
+    progress: progress.pagesOf(to),
+  });
   const undo = undoCommand?.(copied, []);
   if (input.has('json')) progress.print(JSON.stringify({ ...copied, undo }));
   else {

@@ -6,7 +6,11 @@ import type { CommandInput } from '../../settings/index.ts';
 import { commandLine } from '../terminal/suggested-commands.ts';
 import type { RestoreProgress } from './restore-progress.ts';
 
-export const YES_OPTION = { '--yes': 'do not ask on a terminal before data is replaced' };
+export const REPLACEMENT_OPTIONS = {
+  '--repeat-migrations':
+    'replace the database even if a running instance will then apply a breaking migration or contract to it again',
+  '--yes': 'do not ask on a terminal before data is replaced',
+};
 
 /** Returns those of some databases that exist. */
 export async function existingAmong(

@@ -21,7 +21,7 @@ import { isPattern } from '../each-database.ts';
 import { pagesText } from '../terminal/page-progress.ts';
 import { withWaitingNotice } from '../terminal/waiting-notice.ts';
 import { backupChoiceOf } from './backup-choice.ts';
-import { confirmReplacement, existingAmong, YES_OPTION } from './replacement.ts';
+import { confirmReplacement, existingAmong, REPLACEMENT_OPTIONS } from './replacement.ts';
 import { type RestoreProgress, withRestoreProgress } from './restore-progress.ts';
 
 /** The options of `quorate restore` that only a running cluster has. */
@@ -32,7 +32,7 @@ export const RUNNING_OPTIONS = {
     'restore only this table, with its indexes, triggers and AUTOINCREMENT counter; may be repeated',
   '--move':
     'import the SQLite file of a stopped application; then rename it to FILE.imported, and leave a placeholder for quorate/register. With NODE_ENV=development and without -s, the command starts the node of ./quorate-data if that is stopped',
-  ...YES_OPTION,
+  ...REPLACEMENT_OPTIONS,
 };
 
 /** What the command line asks to restore. */
@@ -90,7 +90,13 @@ function optionsOf(input: CommandInput, only: readonly string[]): DatabaseRestor
     throw new UsageError('--replace can only be used with --as');
   if (input.list('table')?.includes('')) throw new UsageError('--table needs the name of a table');
   const replace = as === undefined || input.has('replace');
-  return { as, replace, tables: input.list('table'), allowUnusable: input.has('allow-unusable') };
+  return {
+    as,
+    replace,
+    tables: input.list('table'),
+    allowUnusable: input.has('allow-unusable'),
+    repeatMigrations: input.has('repeat-migrations'),
+  };
 }
 
 /** The result for one database, with the command that brings back what it has replaced. */

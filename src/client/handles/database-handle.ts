@@ -255,8 +255,8 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
 
   async copyTo(name: string, options: CopyOptions = {}): Promise<CopyResult> {
     checkCopyArguments(this.name, name, options);
-    const { replace: replaces = false, signal, progress } = options;
-    const request = { database: name, source: this.name, replaces, tables: [], signal, progress };
+    const { replace: replaces = false, ...others } = options;
+    const request = { database: name, source: this.name, replaces, tables: [], ...others };
     const { database, index, pages, changedPages } = await sendRestore(this, request);
     return { database, index, pages, changedPages };
   }

@@ -25,7 +25,12 @@ const RESERVED: ReadonlyMap<string, string> = new Map([
   [FILES_DATABASE, 'the paths of replicated files'],
 ]);
 
-const COPY: OptionRules<CopyOptions> = { replace: BOOLEAN, signal: ANYTHING, progress: A_FUNCTION };
+const COPY: OptionRules<CopyOptions> = {
+  replace: BOOLEAN,
+  repeatMigrations: BOOLEAN,
+  signal: ANYTHING,
+  progress: A_FUNCTION,
+};
 const RESTORE: OptionRules<DatabaseRestoreOptions> = {
   ...COPY,
   at: [

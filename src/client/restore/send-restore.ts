@@ -34,7 +34,9 @@ export interface PageImages {
   chunks(): AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
 }
 
-export interface RestoreRequest extends RestoreGoal, Pick<CopyOptions, 'signal' | 'progress'> {
+export interface RestoreRequest
+  extends RestoreGoal,
+    Pick<CopyOptions, 'signal' | 'progress' | 'repeatMigrations'> {
   /** The database to write. */
   readonly database: string;
   /** The pages to send, or the name of the database that the leader copies. */
@@ -220,19 +222,26 @@ class RestoreAttempt {
   }
 
   async #commit(stream: LinkStream, call: Call): Promise<RestoreOutcome> {
-    const { database, signal } = this.#request;
+    const { database, signal, repeatMigrations } = this.#request;
+    const commit: RestoreStep = { step: 'commit', refusesRepetition: repeatMigrations !== true };
     // Withdraw the commit as `close` does. Unlike an abort, that waits a moment for the leader to tell the outcome.
     const cancelCommit = (): void => call.end(closedError('restore'));
     if (signal?.aborted) cancelCommit();
     const unlisten = onAbort(signal, cancelCommit);
     try {
-      call.check();
-      this.#isCommitting = true;
-      const answer = new JsonResponse();
-      const { index } = await stream.run(this.#runOf({ step: 'commit' }, answer), call);
-      // Reads with the consistency 'session' must see the restore, like any other write of this handle.
-      this.#caller.position.saw(index);
-      return { database, index, ...JSON.parse(answer.text) };
+      for (;;) {
+        call.check();
+        this.#isCommitting = true;
+        const answer = new JsonResponse();
+        const { index } = await stream.run(this.#runOf(commit, answer), call);
+        const { waitMs, ...outcome } = JSON.parse(answer.text);
+        // Reads with the consistency 'session' must see the restore, like any other write of this handle.
+        this.#caller.position.saw(index);
+        if (waitMs === undefined) return { database, index, ...outcome };
+        // The leader has changed nothing, since it has yet to learn whether an instance is still running.
+        this.#isCommitting = false;
+        await call.sleep(waitMs);
+      }
     } finally {
       unlisten();
     }

@@ -21,6 +21,11 @@ export interface S3Options {
 export interface CopyOptions {
   /** Whether a database that exists under the new name is replaced. Default: false, which throws DATABASE_EXISTS. */
   readonly replace?: boolean | undefined;
+  /**
+   * Replaces a database even if a running instance will then apply a breaking migration or `contract` to it again.
+   * Default: false, which throws MIGRATION_WOULD_REPEAT.
+   */
+  readonly repeatMigrations?: boolean | undefined;
   /** Aborts the operation. Nothing is changed in that case, unless the error's `outcome` is 'unknown'. */
   readonly signal?: AbortSignal | undefined;
   /**

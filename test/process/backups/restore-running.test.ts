@@ -4,7 +4,12 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { connect, defineMigrations, type QuorateNode, sqlMigration } from '../../../dist/index.js';
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { eventually } from '../../support/processes/processes.ts';
-import { answerOf, startInProcess, stopAll } from '../../support/processes/program.ts';
+import {
+  answerOf,
+  quorateInProcess,
+  startInProcess,
+  stopAll,
+} from '../../support/processes/program.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const root = directoryForFile('restore-running');
@@ -156,6 +161,51 @@ test('the history of migrations is restored, and a running application applies w
   await second.close();
 });
 
+test('a restore or copy is refused while a running instance would drop the column again', async () => {
+  const steps = [
+    'create table shop (id, fax)',
+    'alter table shop add note',
+    'alter table shop drop fax',
+  ];
+  const release = async (count: number) => {
+    const entries = steps
+      .slice(0, count)
+      .map((sql, i) => sqlMigration(`000${i + 1}_step`, sql, { kind: 'auto' }));
+    const schema = { migrations: defineMigrations({ entries }), release: `v${count}` };
+    const db = connect({ servers: [node.address], database: 'dropped', schema });
+    await db.schema?.ready();
+    return db;
+  };
+  const first = await release(1);
+  await first.execute("insert into shop values (1, '555')");
+  const file = await saved('dropped');
+  await first.copyTo('dropped-before');
+  await first.close();
+  const second = await release(2);
+  await second.restore(file);
+  expect(await second.query('select fax, note from shop')).toEqual([{ fax: '555', note: null }]);
+  await second.close();
+
+  const third = await release(3);
+  await third.execute('insert into shop (id) values (2)');
+  const restore = ['restore', '-s', node.address, '--only', 'dropped', file];
+  const copy = ['copy', '-s', node.address, '--replace', 'dropped-before', 'dropped'];
+  const ids = () => third.query('select * from shop');
+  for (const command of [restore, copy]) {
+    const { code, stderr } = await quorateInProcess(command);
+    expect(code).toBe(1);
+    expect(stderr).toMatch(/MIGRATION_WOULD_REPEAT.*release v3.*0003_step.*--repeat-migrations/s);
+    expect(await ids()).toHaveLength(2);
+  }
+  for (const command of [restore, copy]) {
+    expect(await quorateInProcess([...command, '--repeat-migrations'])).toMatchObject({ code: 0 });
+    expect(await ids()).toEqual([{ id: 1, note: null }]);
+  }
+  await third.close();
+  expect(await quorateInProcess(restore)).toMatchObject({ code: 0 });
+  expect(await node.database('dropped').query('select fax from shop')).toEqual([{ fax: '555' }]);
+});
+
 test('a table from before a rename is not restored while an older release runs, which would lose all old names', async () => {
   const steps = [
     'create table user (full_name); create table post (title); create table tag (word)',
@@ -206,7 +256,8 @@ test('a copy of a template follows it, also after a restore, and waits for none 
   const columns = () =>
     shop.transaction((tx) => tx.query("select name from pragma_table_info('t')"));
   expect(await columns()).toEqual([{ name: 'a' }]);
-  await shop.restore(file);
+  await expect(shop.restore(file)).rejects.toMatchObject({ code: 'MIGRATION_WOULD_REPEAT' });
+  await shop.restore(file, { repeatMigrations: true });
   expect(await columns()).toEqual([{ name: 'a' }]);
   await second.close();
 });

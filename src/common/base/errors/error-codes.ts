@@ -127,6 +127,10 @@ export type KnownErrorCode =
   // `replace` (`--replace`). During a purge, this code means that a client has created the database again: stop that
   // client and repeat the purge.
   | 'DATABASE_EXISTS'
+  // A restore or copy would undo a breaking migration or `contract`, which a running instance would then apply again. Nothing
+  // was changed. [Stop the instances first](docs/migrations/undo-a-release.md), or pass `repeatMigrations`
+  // (`--repeat-migrations`).
+  | 'MIGRATION_WOULD_REPEAT'
   // The database was not deleted, because its own [access tokens](docs/operate/tokens.md#tokens-for-single-databases) would
   // open the next database of that name. Revoke them first, as `quorate delete --purge` does. If you will create or restore
   // the database again, pass `keepTokens` (`--keep-tokens`).

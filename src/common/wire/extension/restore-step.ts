@@ -17,7 +17,12 @@ export type RestoreStep =
   | ({ readonly step: 'begin'; readonly pages: number } & RestoreGoal)
   | ({ readonly step: 'begin copy'; readonly from: string } & RestoreGoal)
   | { readonly step: 'pages'; readonly images: Uint8Array }
-  | { readonly step: 'copy' | 'commit' };
+  | { readonly step: 'copy' }
+  | {
+      readonly step: 'commit';
+      /** Whether the leader refuses if a running instance would repeat a breaking migration. Older leaders ignore this. */
+      readonly refusesRepetition?: boolean | undefined;
+    };
 
 /** Number of pages that the step 'copy' takes from the other database, and that a client best sends in one step. */
 export const RESTORE_STEP_PAGES = 256;
@@ -32,6 +37,7 @@ export function restoreStatement(step: RestoreStep): StatementText {
 
 function valuesOf(step: RestoreStep): readonly Value[] {
   if (step.step === 'pages') return [step.images];
+  if (step.step === 'commit') return step.refusesRepetition === true ? [1n] : [];
   if (step.step !== 'begin' && step.step !== 'begin copy') return [];
   const source = step.step === 'begin' ? BigInt(step.pages) : step.from;
   return [source, BigInt(step.replaces), ...step.tables];
@@ -42,7 +48,8 @@ export function readRestoreStep({ sql, parameters }: StatementText): RestoreStep
   if (parameters.kind !== 'positional' || !sql.startsWith(PREFIX)) throw malformed();
   const step = sql.slice(PREFIX.length);
   const [first, replaces, ...names] = parameters.values;
-  if (step === 'copy' || step === 'commit') return { step };
+  if (step === 'copy') return { step };
+  if (step === 'commit') return { step, refusesRepetition: first === 1n };
   if (step === 'pages' && isBytes(first) && first.length % PAGE_SIZE_BYTES === 0) {
     return { step, images: first };
   }

@@ -1,5 +1,6 @@
 import type { RequestEnd } from '../messages.ts';
 import type { MachineState } from './machine-state.ts';
+import type { SchemaParticipants } from './migrations/schema-participants.ts';
 import type { WriteQueue } from './queue.ts';
 import type { Sealer } from './sealer.ts';
 import type { Tickets } from './tickets.ts';
@@ -12,5 +13,7 @@ export interface MachineParts extends MachineState {
   readonly transactions: Transactions;
   readonly sealer: Sealer;
   readonly tickets: Tickets;
+  /** Returns what this leader knows about the running instances. */
+  participants(): SchemaParticipants;
   finish(job: WriterJob, end?: RequestEnd): boolean;
 }

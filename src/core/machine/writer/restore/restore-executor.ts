@@ -17,6 +17,7 @@ import type { MachineDatabase } from '../machine-database.ts';
 import type { MachineParts } from '../parts.ts';
 import type { WriterJob, WriterSession } from '../writer-session.ts';
 import { definitionsOf, isUnreadable, keepLiveState, readLiveState } from './live-state.ts';
+import { refuseRepetition } from './repeated-migrations.ts';
 import { restoreTables } from './restore-tables.ts';
 import { dropRevokedTokens } from './revoked-tokens.ts';
 import { outOfOrder, Staging } from './staging.ts';
@@ -51,15 +52,16 @@ export function advanceRestore(work: RestoreWork, step: RestoreStep): boolean {
   }
   if (step.step === 'commit' && !state.queue.admit(database, job, true)) return false;
   try {
-    job.answerJson(perform(work, step));
+    const answer = perform(work, step);
+    job.answerJson(answer);
+    if (step.step === 'commit' && !('waitMs' in answer)) session.dropRestore();
+    else dropWhenIdle(state, session);
   } catch (error) {
     session.dropRestore();
     // The answer must wait for the commit of what it saw (M5), such as the write that has created the database.
     job.observe(state.observedHead(database));
     throw error;
   }
-  if (step.step === 'commit') session.dropRestore();
-  else dropWhenIdle(state, session);
   return state.finish(job);
 }
 
@@ -70,7 +72,7 @@ function perform(work: RestoreWork, step: RestoreStep): object {
   const staging = job.session.restore;
   if (staging === undefined) throw errorOf(DROPPED);
   staging.checkUsable();
-  if (step.step === 'commit') return commit(work, staging);
+  if (step.step === 'commit') return commit(work, staging, step.refusesRepetition === true);
   if (step.step === 'pages') staging.receive(step.images);
   else staging.copy();
   // The members' lower limit counts only at the commit, since it also applies for a moment when a member reconnects.
@@ -153,7 +155,7 @@ function checkReplacement({ state, database }: RestoreWork, pages: number, writt
     throw new QuorateError('SQLITE_FULL', refusal, { rawCode: SQLITE.FULL });
 }
 
-function commit(work: RestoreWork, staging: Staging): object {
+function commit(work: RestoreWork, staging: Staging, refusesRepetition: boolean): object {
   const { state, job, database } = work;
   staging.checkComplete();
   checkTarget(database, staging.goal);
@@ -166,6 +168,8 @@ function commit(work: RestoreWork, staging: Staging): object {
     if (database.name === TOKENS_DATABASE)
       state.guard.run(job, () => dropRevokedTokens(source, () => database.openPrivate()));
     if (tables.length > 0) return replaceTables(work, source, tables);
+    const waitMs = refusesRepetition ? checkInstances(work, staging, source) : 0;
+    if (waitMs > 0) return { waitMs };
     state.guard.run(job, () => prepareReplacement(work, source));
   } catch (error) {
     throw errorOf(explain(job, source.connection, state, error));
@@ -173,6 +177,15 @@ function commit(work: RestoreWork, staging: Staging): object {
     source.connection.close();
   }
   return replacePages(work, staging, fork);
+}
+
+/** Returns after how many ms the client must repeat the commit; 0 = it goes on. Throws MIGRATION_WOULD_REPEAT. */
+function checkInstances(work: RestoreWork, staging: Staging, source: InternalSql): number {
+  const { state, job, database } = work;
+  const known = { state, job, database, participants: state.participants() };
+  const waitMs = state.guard.run(job, () => refuseRepetition(known, source, !staging.hasWaited));
+  staging.hasWaited = true;
+  return waitMs;
 }
 
 function openSource({ engine, guard }: MachineParts, fork: ForkStore): InternalSql {

@@ -16,6 +16,8 @@ export class Staging {
   readonly #original: Original | undefined;
   /** Ends the restore if its client falls silent. */
   idleTimer: Timer | undefined;
+  /** True once its client has been told to repeat the commit, by when the leader knows which instances run. */
+  hasWaited = false;
 
   /** `source` is the number of pages that the client will send, or the database to copy. */
   constructor(target: PageStore, source: number | PageStore, goal: RestoreGoal) {
