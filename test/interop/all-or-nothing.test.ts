@@ -1,9 +1,18 @@
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
+import {
+  type BankRequest,
+  type BankState,
+  drawRequests,
+  stateAfter,
+} from '../support/adapters/bank-requests.ts';
 import { copyPackage } from '../support/launch/copy-package.js';
+import { freeAddresses } from '../support/launch/free-port.js';
+import { startNodeProcess } from '../support/launch/program.js';
+import { caughtUp, votersAmong } from '../support/processes/members.ts';
 import {
   generatePrismaClient,
   INSTALLING,
@@ -13,6 +22,7 @@ import {
 import { freePort, runCommand } from '../support/processes/processes.ts';
 import { Program } from '../support/processes/program.ts';
 import { PATIENT } from '../support/processes/three-nodes.ts';
+import { seedsOr } from '../support/seeds.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { postgresProblem, startPostgres } from './postgres.ts';
@@ -56,6 +66,15 @@ const ORMS = {
   typeorm: [],
 };
 
+const SET_UPS = ['drizzle', 'knex', 'kysely', 'prisma', 'sequelize', 'typeorm'];
+
+interface BankReport {
+  readonly failed: readonly (BankRequest & { readonly error: string })[];
+  readonly stored: BankState;
+  /** After the requests that a failover has failed were sent again. */
+  readonly final: BankState;
+}
+
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
 const NODE_24 = [join(checkout, '.ci/node'), '24', 'node'];
 const root = directoryForFile('all-or-nothing');
@@ -74,6 +93,7 @@ async function generatePrismaClients(): Promise<void> {
   const schema = readFileSync(join(root, 'schema.prisma'), 'utf8');
   for (const provider of ['sqlite', 'postgresql']) {
     const file = join(provider, 'schema.prisma');
+    if (existsSync(join(root, provider))) continue;
     mkdirSync(join(root, provider));
     writeFileSync(join(root, file), schema.replace('sqlite', provider));
     expect(await generatePrismaClient(root, file)).toMatchObject({ code: 0 });
@@ -123,5 +143,63 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
       for (const [situation, result] of Object.entries(withoutTrace))
         expect.soft(result, `${mode}: ${situation}`).toEqual(UNCHANGED);
     }
+  });
+
+  describe('a bank on the shortest set-up', () => {
+    const members = new Map<string, Awaited<ReturnType<typeof startNodeProcess>>>();
+    let servers: string;
+
+    async function start(address: string): Promise<void> {
+      const directory = join(root, `member-${address.split(':')[1]}`);
+      const flags = ['--dir', directory, '--address', address, '--peers', servers];
+      members.set(address, await startNodeProcess(flags));
+    }
+
+    async function killLeader(): Promise<void> {
+      const [{ address }] = (await votersAmong(servers, 3)).filter(({ leader }) => leader);
+      await members.get(address)?.stop('SIGKILL');
+      await start(address);
+      await caughtUp(address);
+    }
+
+    beforeAll(async () => {
+      const addresses = await freeAddresses(3);
+      servers = addresses.join();
+      await Promise.all(addresses.map(start));
+      await votersAmong(servers, 3);
+    });
+
+    afterAll(async () => {
+      await Promise.all([...members.values()].map((member) => member.stop('SIGKILL')));
+    });
+
+    const runs = seedsOr(1).flatMap((seed) => SET_UPS.map((orm) => [orm, seed] as const));
+
+    test.for(runs)('%s stores what it has acknowledged, seed %i', async ([orm, seed]) => {
+      if (orm === 'prisma') await generatePrismaClients();
+      const requests = drawRequests(seed);
+      const args = [orm, postgres.url, `bank-${orm}-${seed}`, JSON.stringify(requests)];
+      const kills: Promise<void>[] = [];
+      const bank: Program = new Program([...NODE_24, 'bank.mjs', ...args], {
+        cwd: root,
+        env: { QUORATE_SERVERS: servers },
+        onOutput(text) {
+          if (text.includes('kill the leader'))
+            kills.push(killLeader().finally(() => bank.signal('SIGUSR2')));
+        },
+      });
+      const { code, stderr } = await bank.finish(240_000);
+      expect(code, stderr).toBe(0);
+      expect(await Promise.all(kills)).toHaveLength(2);
+      const report: Record<'postgres' | 'quorate', BankReport> = JSON.parse(
+        readFileSync(join(root, 'bank.json'), 'utf8'),
+      );
+      const { failed, stored, final } = report.quorate;
+      const isAcknowledged = ({ text }: BankRequest) => !failed.some((each) => each.text === text);
+      expect(stored).toEqual(stateAfter(requests.filter(isAcknowledged)));
+      expect(failed.filter(({ end, isRetried }) => end === 'commit' && isRetried)).toEqual([]);
+      expect(final).toEqual(report.postgres.final);
+      expect(final).toEqual(stateAfter(requests.filter(({ end }) => end === 'commit')));
+    });
   });
 });

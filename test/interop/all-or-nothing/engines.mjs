@@ -3,7 +3,9 @@ import { subscribe } from 'node:diagnostics_channel';
 import pg from 'pg';
 import { connect, QuorateError, quorateErrorOf, retryTransaction } from 'quorate';
 
-const tables = (key) => `create table account (id integer primary key, balance integer not null);
+export const tables = (
+  key,
+) => `create table account (id integer primary key, balance integer not null);
   create table note (id ${key}, text text not null, account integer references account deferrable initially deferred);
   create table line (note integer references note, position integer, text text, primary key (note, position))`;
 
