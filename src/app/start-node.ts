@@ -20,7 +20,7 @@ export async function startNode(
  * await node.ready();
  * const db = node.database('app');
  * @example
- * // A single node, which other nodes can join later.
+ * // A single node. When others join it later, give all of them, and this one, the whole list in `peers`.
  * const node = await startNode({ dir: 'data/1', address: '127.0.0.1:9001' });
  * @example
  * // A replica: a disposable instance that has all the data.

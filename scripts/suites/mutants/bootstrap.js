@@ -1,9 +1,10 @@
-// Bugs in bootstrapping a cluster from a list of peers.
+// Bugs in bootstrapping a cluster, from a list of peers or alone.
 const RULES = 'core/node/bootstrap/next-step.ts';
 const BOOTSTRAP = 'core/node/bootstrap/peer-bootstrap.ts';
 const TESTS = 'proof/sim/peers.long.test.ts';
 const SIMULATED = [TESTS, 'peers create one cluster and never a second'];
 const RESTORED = [TESTS, 'of several restored directories'];
+const NEW_DISK = ['proof/sim/new-disk.long.test.ts', 'a single node that others join'];
 
 /** @type {import('./catalogue.js').Mutant[]} */
 export const bootstrap = [
@@ -72,5 +73,19 @@ export const bootstrap = [
       ],
     ],
     directed: [TESTS, 'any disk call of an empty founder'],
+  },
+  {
+    name: 'lone-node-ignores-its-callers',
+    rule: 'ACK',
+    patches: [
+      ['app/start/address-claims.ts', 'if (!isClaimed ||', 'if (isClaimed !== undefined ||'],
+    ],
+    directed: NEW_DISK,
+  },
+  {
+    name: 'nobody-calls-a-missing-member',
+    rule: 'ACK',
+    patches: [['app/members/roll-call.ts', 'if (!this.#calls.has(address))', 'if (false)']],
+    directed: NEW_DISK,
   },
 ];

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { Cluster, StatusReport } from '../../client/index.ts';
 import { QuorateError, type Role } from '../../common/base/index.ts';
-import { isPromotionDue } from './due-promotion.ts';
+import { isPromotionDue, memberCopyReadiness } from './due-promotion.ts';
 
 const SPARE = { id: 3n, memberRole: 'spare' } as StatusReport;
 
@@ -20,6 +20,16 @@ test('a spare waits for a role that is vacant or already its own, for a limited 
   expect(await isPromotionDue(listing('spare', 1), SPARE, 0)).toBe(true);
   expect(await isPromotionDue(listing('stand-by', 1), SPARE, 0)).toBe(true);
   expect(await isPromotionDue(listing('spare', 1), SPARE, 10_000)).toBe(false);
+});
+
+test('db.local waits for the data of a member, but not for that of a spare without a role', async () => {
+  const stateOf = async (cluster: Cluster, own: StatusReport, isDetached: boolean) =>
+    (await memberCopyReadiness(cluster, own, isDetached)).state;
+  const standBy = { ...SPARE, memberRole: 'stand-by' } as const;
+  expect(await stateOf(listing('spare', 1), SPARE, true)).toBe('not-ready');
+  expect(await stateOf(listing('stand-by', 1), standBy, true)).toBe('not-ready');
+  expect(await stateOf(listing('stand-by', 1), standBy, false)).toBe('serving');
+  expect(await stateOf(listing('spare', 0), SPARE, true)).toBe('serving');
 });
 
 test('a spare that may stay one does not wait', async () => {

@@ -1,5 +1,12 @@
 import type { Cluster, StatusReport } from '../../client/index.ts';
-import { codeOf, ignoreFailure, QuorateError } from '../../common/base/index.ts';
+import {
+  codeOf,
+  ignoreFailure,
+  notReady,
+  QuorateError,
+  type Readiness,
+  SERVING,
+} from '../../common/base/index.ts';
 import { pendingRoleProblem, wantedRolesOf } from '../../health/index.ts';
 
 /** A promotion takes about a second, unless the leader cannot reach the spare or has much data to send. */
@@ -23,7 +30,27 @@ export async function isPromotionDue(
   own: StatusReport,
   waitedMs: number,
 ): Promise<boolean> {
-  if (own.memberRole !== 'spare' || waitedMs >= WAIT_MS) return false;
+  return own.memberRole === 'spare' && waitedMs < WAIT_MS && (await mayGetRole(cluster, own));
+}
+
+/**
+ * Returns whether a member has the data for `db.local`. It has none, or old data, while it `isDetached`. A spare that
+ * stays one never gets any, and so has nothing to wait for.
+ */
+export async function memberCopyReadiness(
+  cluster: Pick<Cluster, 'leader' | 'status'>,
+  own: StatusReport,
+  isDetached: boolean,
+): Promise<Readiness> {
+  if (!isDetached) return SERVING;
+  if (own.memberRole === 'spare' && !(await mayGetRole(cluster, own))) return SERVING;
+  return notReady('the member does not have the data: the leader has yet to send it');
+}
+
+async function mayGetRole(
+  cluster: Pick<Cluster, 'leader' | 'status'>,
+  own: StatusReport,
+): Promise<boolean> {
   const leader = await askLeader(cluster).catch(ignoreFailure);
   return leader === undefined || (leader !== 'dqlite' && hasRoleFor(leader, own));
 }

@@ -11,8 +11,8 @@ export interface OpenOptions extends Omit<DatabaseOptions, 'schema'>, Migrations
   /** The consistency level of reads. Default 'linearizable'. The variable QUORATE_CONSISTENCY overrides it. */
   readonly consistency?: DatabaseOptions['consistency'];
   /**
-   * Also wait until `db.local` shows the data and the applied migrations. A replica must copy the data first, which has no time
-   * limit. A client has no `db.local`, and does not wait. Default false.
+   * Also wait until `db.local` shows the data and the applied migrations. A replica or a new member must copy the data first,
+   * which has no time limit. A client has no `db.local`, and does not wait. Default false.
    */
   readonly local?: boolean | undefined;
   /** Name or version of the application's release, as shown in messages and reports about migrations. */

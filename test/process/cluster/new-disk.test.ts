@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { type QuorateNode, startNode } from '../../../dist/index.js';
 import { freeAddresses } from '../../support/launch/free-port.js';
+import { forwardPort } from '../../support/processes/forwarded-port.ts';
 import { caughtUp, votersAmong } from '../../support/processes/members.ts';
 import {
   answerOf,
@@ -127,6 +128,26 @@ test('a single node starts anew while a replica of its former data runs', async 
   await node.close();
   rmSync(dir, { recursive: true });
   await (await startInProcess(dir, { address })).database('app').execute('CREATE TABLE t (x)');
+});
+
+test('ready({ local: true }) on a member with an empty disk waits for its data, however long that takes', async () => {
+  const first = await startInProcess(newDirectory());
+  await first.database('app').execute("CREATE TABLE note AS SELECT 'old' AS text");
+  // The leader cannot send the data until the member's address leads to its port.
+  const [address, bind] = await freeAddresses(2);
+  const place = { dir: newDirectory(), address, bind, join: [first.address] };
+  await using node = await startNode({ ...place, log: () => undefined });
+  const read = node
+    .ready({ local: true })
+    .then(() => node.database('app').local.all('SELECT text FROM note'));
+  // This gives up waiting for the promotion.
+  await Promise.race([node.ready(), read]);
+  await expect(node.ready({ local: true, timeoutMs: 100 })).rejects.toMatchObject({
+    code: 'TIMEOUT',
+    message: expect.stringContaining('the member does not have the data'),
+  });
+  await forwardPort(bind, Number(address.split(':')[1]));
+  expect(await read).toEqual([{ text: 'old' }]);
 });
 
 test("start: 'bootstrap' is refused with the upgrade step", async () => {

@@ -9,8 +9,8 @@ export interface ForwardedPort {
   stopAccepting(): void;
 }
 
-/** Forwards a free port to a loopback address until the test ends, as an SSH tunnel does. */
-export async function forwardPort(target: string): Promise<ForwardedPort> {
+/** Forwards a port, by default a free one, to a loopback address until the test ends, as an SSH tunnel does. */
+export async function forwardPort(target: string, given?: number): Promise<ForwardedPort> {
   const host = '127.0.0.1';
   const sockets = new Set<Socket>();
   const server = createServer({ noDelay: true }, (outer) => {
@@ -20,7 +20,7 @@ export async function forwardPort(target: string): Promise<ForwardedPort> {
     outer.on('error', () => inner.destroy()).pipe(inner);
     inner.on('error', () => outer.destroy()).pipe(outer);
   });
-  const port = await freePort();
+  const port = given ?? (await freePort());
   await once(server.listen(port, host), 'listening');
   onTestFinished(() => {
     server.close();
