@@ -14,7 +14,7 @@ const migrations = await migrationsFromFolder(fileURLToPath(new URL('drizzle', i
 const node = await startNode({ dir: DATA, address: ADDRESS, peers: PEERS?.split(',') });
 const database = node.database('notes', { schema: { migrations } });
 await node.ready();
-const db = drizzle({ database, schema: { note }, settleOutcomes: true, strictDates: true });
+const db = drizzle({ database, schema: { note } });
 
 const app = new Hono();
 app.post('/notes', async (context) => {
