@@ -6,6 +6,7 @@ import type { Call } from '../call.ts';
 import { errorOfAllAttempts, invalidArgument, notExecuted } from '../call-errors.ts';
 import { packAsOlderRelease } from '../compat/coordination/key-hash-of-build-3.ts';
 import type { StatementText } from '../links/link.ts';
+import { withContext } from '../links/statement-context.ts';
 import { rowFactory, StatementResultSet } from '../rows/results.ts';
 import type {
   Args,
@@ -176,8 +177,11 @@ async function runAndStoreResults(
 }
 
 function statementOf({ sql, parameters }: StatementText): { sql: string; args: Args } {
-  const { kind, values } = parameters;
-  return { sql, args: kind === 'positional' ? values : Object.fromEntries(values) };
+  const { kind, values, context } = parameters;
+  const args = kind === 'positional' ? values : Object.fromEntries(values);
+  // A Date has become a string by now, and must still be checked.
+  const hasDefaultDate = context?.hasDefaultDate === true;
+  return { sql, args: hasDefaultDate ? withContext(args, { hasDefaultDate }) : args };
 }
 
 /** Normalises a statement for hashing, ignoring the order of named parameters and whether an integer is a bigint. */

@@ -1,5 +1,9 @@
 import { sharedSymbol } from '../../common/base/index.ts';
-import type { ConnectionCounters, StatementContext } from '../../common/wire/index.ts';
+import type {
+  ConnectionCounters,
+  ExtensionParameters,
+  StatementContext,
+} from '../../common/wire/index.ts';
 
 /*
  * A driver's connection is emulated: each of its statements may run on another SQLite connection and host. So its context
@@ -26,4 +30,12 @@ export function contextOf(carrier: object | undefined): StatementContext | undef
 
 export function countersOf(carrier: object | undefined): ConnectionCounters | undefined {
   return contextOf(carrier)?.counters;
+}
+
+/** Returns parameters that do or do not ask the node to refuse their `Date` beside SQLite's own timestamps. */
+export function withDefaultDate(
+  parameters: ExtensionParameters,
+  hasDefaultDate: boolean,
+): ExtensionParameters {
+  return { ...parameters, context: { ...parameters.context, hasDefaultDate } };
 }

@@ -21,7 +21,7 @@ import { requireStack } from '../../common/wasm/index.ts';
 import type { ExtensionParameters } from '../../common/wire/index.ts';
 import { atStatement, invalidArgument } from '../call-errors.ts';
 import type { StatementText } from '../links/link.ts';
-import { contextOf } from '../links/statement-context.ts';
+import { contextOf, withDefaultDate } from '../links/statement-context.ts';
 import type { Args, BatchStatement, DateFormat } from '../types/index.ts';
 import { isRow } from './results.ts';
 
@@ -159,7 +159,14 @@ export function toStatement(
   const isOwnArray = parameters.kind === 'positional' && parameters.context === undefined;
   if (placeholders.hasDollarsOutOfOrder && isOwnArray)
     refuseDollarsOutOfOrder(text, parameters.values);
-  return { sql: text, parameters };
+  const hasDefaultDate = dates === undefined && hasDate(values);
+  return { sql: text, parameters: hasDefaultDate ? withDefaultDate(parameters, true) : parameters };
+}
+
+function hasDate(args: Args | undefined): boolean {
+  if (args === undefined) return false;
+  const values: readonly unknown[] = Array.isArray(args) ? args : Object.values(args);
+  return values.some((value) => typeof value === 'object' && value !== null && isDate(value));
 }
 
 /** Converts all statements of a batch. Throws the errors of `toStatement`, with the number of the statement. */
@@ -168,9 +175,16 @@ export function toStatements(
   dates?: DateFormat,
 ): StatementText[] {
   if (!Array.isArray(statements)) throw invalidArgument('batch takes an array of statements');
+  let checked: string | undefined;
   return statements.map((statement, index) => {
     try {
-      return toStatement(statement, undefined, dates);
+      const text = toStatement(statement, undefined, dates);
+      const { sql, parameters } = text;
+      if (parameters.context?.hasDefaultDate !== true) return text;
+      // A node runs repeated SQL in bulk only if it has no context, and one check serves for all repetitions.
+      if (sql === checked) return { sql, parameters: withDefaultDate(parameters, false) };
+      checked = sql;
+      return text;
     } catch (error) {
       throw error instanceof QuorateError ? atStatement(error, index) : error;
     }

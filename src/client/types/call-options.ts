@@ -27,7 +27,10 @@ export interface CallOptions {
   readonly consistency?: Consistency | undefined;
   /** Type of integers in results. Default 'auto'. */
   readonly integers?: Integers | undefined;
-  /** Format in which a `Date` parameter is bound: 'sqlite' can be compared with CURRENT_TIMESTAMP. Default 'iso'. */
+  /**
+   * Format in which a `Date` parameter is bound: 'sqlite' can be compared with CURRENT_TIMESTAMP. If unset, it is 'iso', but
+   * a statement that uses CURRENT_TIMESTAMP or `datetime()`, also as a table's default, refuses a `Date`.
+   */
   readonly dates?: DateFormat | undefined;
   /** Row format. Default 'indexed'. */
   readonly rows?: RowForm | undefined;

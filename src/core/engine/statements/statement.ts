@@ -9,7 +9,6 @@ import {
 } from '../../../common/base/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import { type TimeZone, timeZoneNamed } from '../../../common/time-zones/index.ts';
-import type { Execution } from '../execution.ts';
 import type { LoggedRun, RowLog } from '../row-log/row-log.ts';
 import type { SessionCounters } from '../session-counters.ts';
 import {
@@ -23,6 +22,7 @@ import { type DoubleQuotes, writtenNames } from './exact-names.ts';
 import { refreshVirtualTables } from './integrity-check.ts';
 import { KeptParameters } from './kept-parameters.ts';
 import { type PackedRows, PackedRowsLoop, type RowsRun } from './packed-rows.ts';
+import { type CompilingConnection, dateRefusal, timestampSourceOf } from './sqlite-timestamps.ts';
 import { announceStatistics, mayHaveWritten, newestChange } from './statistics.ts';
 import type { Traits } from './traits.ts';
 
@@ -52,6 +52,7 @@ interface Context {
   readonly counters?: Omit<SessionCounters, 'inserted'> | undefined;
   readonly timeZone?: string | undefined;
   readonly firstRowOnly?: boolean | undefined;
+  readonly hasDefaultDate?: boolean | undefined;
 }
 
 /** A compiled statement of one connection. Long because binding, stepping and reading all work on one pointer. */
@@ -88,7 +89,9 @@ export class Statement {
   readonly parameterCount: number;
   /** True if the statement can return rows. */
   readonly hasColumns: boolean;
-  readonly #execution: Execution;
+  readonly #execution: CompilingConnection;
+  /** Differs from `sql` after `standFor`. */
+  readonly #compiledSql: string;
   readonly #rowLog: RowLog;
   readonly #library: SqliteLibrary;
   readonly #exports: SqliteExports;
@@ -105,6 +108,8 @@ export class Statement {
   /** A string is the name of a zone that this node does not know. */
   #timeZone: TimeZone | string | undefined;
   #endsAfterFirstRow = false;
+  /** The result of `timestampSourceOf`, once the statement has had a `Date`. */
+  #timestampSource: string | undefined;
   /** Set while the statement runs, if it concerns the log of changed rows. */
   #logged: LoggedRun | undefined;
   #parameterNames: readonly string[] | undefined;
@@ -113,7 +118,7 @@ export class Statement {
   #sources: WrittenAs['sources'];
 
   constructor(
-    execution: Execution & { readonly rowLog: RowLog },
+    execution: CompilingConnection & { readonly rowLog: RowLog },
     at: Pointer,
     released: (statement: Statement) => void,
     traits: Traits,
@@ -126,6 +131,7 @@ export class Statement {
     this.#at = at;
     this.#released = released;
     this.sql = compiled.sql;
+    this.#compiledSql = compiled.sql;
     this.tail = compiled.tail;
     this.quotes = compiled.quotes;
     this.cacheKey = compiled.cacheKey;
@@ -225,8 +231,9 @@ export class Statement {
 
   // ---- binding ----
 
-  /** Applies a client's context until the next call or `release`. */
+  /** Applies a client's context until the next call or `release`. Throws PARAMETERS for an ambiguous `Date` (E17). */
   bindContext(context: Context | undefined): void {
+    if (context?.hasDefaultDate === true) this.#checkDefaultDate();
     const zone = context?.timeZone;
     this.#timeZone = zone === undefined ? undefined : (timeZoneNamed(zone) ?? zone);
     this.#endsAfterFirstRow =
@@ -234,6 +241,11 @@ export class Statement {
     this.hasBoundCounters = context?.counters !== undefined;
     if (this.hasBoundCounters && (this.usesCounters || !this.readonly))
       Object.assign(this.#execution.counters, context?.counters);
+  }
+
+  #checkDefaultDate(): void {
+    this.#timestampSource ??= timestampSourceOf(this.#execution, this.#compiledSql);
+    if (this.#timestampSource !== '') throw dateRefusal(this.#timestampSource);
   }
 
   /** Binds parameter `index`, from 1. Every value survives (E7) but NaN, which is NULL. Throws SQLITE_RANGE, SQLITE_TOOBIG. */
