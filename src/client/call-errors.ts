@@ -90,6 +90,10 @@ export function withOutcome(
   return changed(error, { outcome, retryable });
 }
 
+export function withMessage(error: QuorateError, message: string): QuorateError {
+  return changed(error, {}, message);
+}
+
 /** Returns a copy of the error that says which statement of a batch has failed. */
 export function atStatement(error: QuorateError, statementIndex: number | undefined): QuorateError {
   return changed(error, { statementIndex });

@@ -3,6 +3,7 @@ import { type Clock, LIMITS, QuorateError, withResolvers } from '../common/base/
 import type { Call, EndListener } from './call.ts';
 import type { RunRequest } from './links/link.ts';
 import { needsWriteLock } from './links/statement-effects.ts';
+import { WaitingWrites } from './waiting-writes.ts';
 
 const REMEDY =
   'inside the callback, write through tx instead of db. A timer or pool that the callback has started counts as part of it until idleMs after its end, so start shared ones outside of callbacks';
@@ -71,6 +72,8 @@ const enclosing = new AsyncLocalStorage<readonly Callback[]>();
  * write without it. Later writes of the same handle wait behind a held one, so that they take effect in their order.
  */
 export class Deadlocks {
+  /** The writes that are not held back, and so may wait at the leader. */
+  readonly waitingWrites: WaitingWrites = new WaitingWrites();
   /** The requests that are held back, oldest first, each with the function that releases it. */
   readonly #held = new Map<Request, () => void>();
 
@@ -103,13 +106,14 @@ export class Deadlocks {
     }
   }
 
-  /** Calls `send` as soon as the request may be sent, or rejects with TX_DEADLOCK or TX_STRAY_WRITE. */
+  /** Calls `sendNow` as soon as the request may be sent, or rejects with TX_DEADLOCK or TX_STRAY_WRITE. */
   send<T>(
     run: RunRequest,
     call: Call,
     { handle, lane }: Sender,
-    send: () => Promise<T>,
+    sendNow: () => Promise<T>,
   ): Promise<T> {
+    const send = (): Promise<T> => this.waitingWrites.watch(run, call, sendNow);
     const context = enclosing.getStore();
     if (context === undefined && this.#held.size === 0) return send();
     const here = (context ?? []).filter(

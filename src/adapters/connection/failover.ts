@@ -1,5 +1,5 @@
-import { databaseHandleOf, type Transactional } from '../../client/index.ts';
-import { QuorateError, type QuorateErrorOptions, SQLITE } from '../../common/base/index.ts';
+import { databaseHandleOf, type Transactional, wasIdle } from '../../client/index.ts';
+import { QuorateError, type QuorateErrorOptions } from '../../common/base/index.ts';
 
 /** The codes with which a call fails when its leader is lost or steps down. */
 const FAILOVER: ReadonlySet<string> = new Set([
@@ -25,11 +25,6 @@ export function hasUnknownOutcome(error: unknown): error is QuorateError {
 export function isRepeatable(error: unknown): boolean {
   if (!(error instanceof QuorateError) || error.outcome === 'unknown') return false;
   return wasIdle(error) || (isFailover(error) && error.retryable);
-}
-
-/** A statement that arrives after its idle transaction was rolled back gets TX_ABORTED, with the raw code of the cause. */
-export function wasIdle({ code, rawCode }: QuorateError): boolean {
-  return code === 'TRANSACTION_IDLE' || (code === 'TX_ABORTED' && rawCode === SQLITE.BUSY_SNAPSHOT);
 }
 
 /** Returns a copy of an error in which some properties are replaced. */

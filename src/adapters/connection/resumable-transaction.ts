@@ -1,14 +1,15 @@
-import type {
-  Args,
-  BatchStatement,
-  CallOptions,
-  ResultSet,
-  Transaction,
-  Transactional,
+import {
+  type Args,
+  type BatchStatement,
+  type CallOptions,
+  type ResultSet,
+  type Transaction,
+  type Transactional,
+  wasIdle,
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { AdapterTransaction } from './adapter-transaction.ts';
-import { isRepeatable, wasIdle } from './failover.ts';
+import { isRepeatable } from './failover.ts';
 import { mayChangeState } from './session-state.ts';
 import { TransactionRecord } from './transaction-record.ts';
 

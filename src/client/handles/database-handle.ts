@@ -69,8 +69,6 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   /** True once `close` has begun to refuse new API calls. Transactions that are already open may continue. */
   isClosing = false;
   schema: Schema | undefined;
-  /** Set by `openDatabase`: adapters then default to `settleOutcomes` and `strictDates`. */
-  hasSafeDefaults = false;
   readonly #emitter = new DatabaseEmitter();
   /**
    * The open connections and busy sessions of this database, which `close` must end. Idle sessions are left out:
