@@ -28,7 +28,7 @@ const APPLICATION = `
   const node = LAYOUT === 'embedded' ? await startNode({ dir: DATA, address: ADDRESS, peers, backup }) : undefined;
   const db = node?.database('app', { schema }) ?? connect({ servers: peers, database: 'app', schema });
   await db.schema.ready();
-  await db.execute('insert into note (release) values (?)', [RELEASE], { idempotencyKey: RELEASE + ADDRESS });
+  await db.execute('insert into note (release) values (?)', [RELEASE], { key: RELEASE + ADDRESS });
   process.on('SIGTERM', () => (node ?? db).close().finally(() => process.exit()));
   setInterval(() => undefined, 1000);
   console.log('has written');`;
