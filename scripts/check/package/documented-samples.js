@@ -382,10 +382,14 @@ const SURROUNDINGS = {
     'kysely',
     "await transaction((trx) => trx.insertInto('note').values(NOTE).execute());",
   ),
-  'kysely-mikroorm': besideSetUp('kysely', "await orm.em.fork().insert('Note', NOTE);", {
-    'entities.js': `import { defineEntity, p } from '@mikro-orm/sql';
+  'kysely-mikroorm': {
+    files: {
+      ...projectOf('kysely'),
+      'entities.js': `import { defineEntity, p } from '@mikro-orm/sql';
       export const entities = [defineEntity({ name: 'Note', properties: { id: p.integer().primary(), text: p.string() } })];`,
-  }),
+    },
+    after: `${NOTE} await orm.em.fork().insert('Note', NOTE); await database.close();`,
+  },
   'kysely-better-auth': besideSetUp(
     'kysely',
     `import { getMigrations } from 'better-auth/db/migration';
@@ -410,6 +414,7 @@ const SURROUNDINGS = {
   ),
   typeorm: setUp('typeorm', "await transaction((manager) => manager.save('Note', NOTE));"),
   'knex-retry-after-a-failover': afterSetUp('knex'),
+  'prisma-retry-after-a-failover': { ...afterSetUp('prisma'), command: ['prisma', 'generate'] },
   'sequelize-retry-after-a-failover': afterSetUp('sequelize'),
   'typeorm-retry-after-a-failover': afterSetUp('typeorm'),
   'drizzle-read-and-write': { files: projectOf('drizzle') },
