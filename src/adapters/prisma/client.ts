@@ -9,10 +9,13 @@ const LIMITS = { maxWait: 30_000, timeout: 30_000 };
  * transaction may wait for 30 s, and run for as long.
  * @example const db = prismaClient(PrismaClient, { database });
  */
-export function prismaClient<Options extends object, Client extends object>(
-  PrismaClient: new (options: Options) => Client,
+export function prismaClient<
+  Client extends object,
+  const Options extends object & { log?: unknown[] } = object,
+>(
+  PrismaClient: new (options: Options & { adapter: PrismaQuorate }) => Client,
   config: PrismaQuorateOptions,
-  options?: Omit<Options, 'adapter' | 'accelerateUrl'>,
+  options?: Options,
 ): Client {
   const transactionOptions = { ...LIMITS, ...Object(options).transactionOptions };
   const all = { ...options, transactionOptions, adapter: new PrismaQuorate(config) };
