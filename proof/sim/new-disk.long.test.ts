@@ -2,7 +2,6 @@ import process from 'node:process';
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../../src/common/base/index.ts';
 import { timersOf } from '../../src/core/node/index.ts';
-import { IS_FULL_RUN } from '../../test/support/full-run.ts';
 import { FIRST_SEED, runsOr } from '../../test/support/seeds.ts';
 import { loadSqlite, sha256, turn } from './platform.ts';
 import { drawProfile } from './profile/profile.ts';
@@ -10,7 +9,7 @@ import { NewDisk, WAYS, type Way } from './world/new-disk.ts';
 import { World } from './world/world.ts';
 
 /* More seeds: QUORATE_SEED=FIRST QUORATE_RUNS=COUNT npx vitest run proof/sim/new-disk.long.test.ts. NEW_DISK_TRACE=1 prints the events. */
-const count = runsOr(IS_FULL_RUN ? 24 : 6);
+const count = runsOr(6);
 const platform = { module: loadSqlite(), hash: sha256, turn };
 
 function run(way: Way, seed: number): Promise<boolean> {

@@ -1,6 +1,5 @@
 import { type Connection, hangUp, type Member, type Timer } from '../../common/base/index.ts';
 import {
-  EXTENSION_RESPONSE,
   EXTENSION_VERSION,
   encodeExtensionRequest,
   startProtocol,
@@ -56,8 +55,11 @@ export class RollCall {
     const { node } = this.#context;
     const { ageMs } = node.freshness();
     if (!node.isLeader() && ageMs < SILENT_MS) return [];
-    const { id, members, memberRole, leader } = node.status();
-    const others = members.filter((member) => member.id !== id);
+    const { id, members, memberRole, leader, memberAbilities } = node.status();
+    // C dqlite reports no abilities. It does not know the question, and before 1.12 does not even refuse it.
+    const others = members.filter(
+      (member) => member.id !== id && memberAbilities?.[`${member.id}`] !== 0,
+    );
     if (node.isLeader()) return others.filter(({ role }) => role === 'spare');
     // Only a member that gets the log has a current list of members.
     if (memberRole === undefined || memberRole === 'spare') return [];
@@ -74,8 +76,6 @@ class Call {
   readonly #question: Uint8Array;
   #connection: Connection | undefined;
   #answeredAt: number;
-  /** C dqlite does not know the question, and is not asked again. */
-  #isDqlite = false;
   #hasEnded = false;
 
   constructor(context: MemberContext, address: string) {
@@ -93,7 +93,6 @@ class Call {
   /** Returns false if a new call is needed. */
   repeat(): boolean {
     if (this.#hasEnded) return false;
-    if (this.#isDqlite) return true;
     this.#connection?.write(this.#question);
     return this.#context.clock.now() - this.#answeredAt < ANSWER_MS;
   }
@@ -113,9 +112,8 @@ class Call {
     startProtocol(
       connection,
       [hello, this.#question],
-      ({ type }) => {
+      () => {
         this.#answeredAt = this.#context.clock.now();
-        this.#isDqlite ||= type < EXTENSION_RESPONSE.hello;
       },
       () => this.end(),
     );
