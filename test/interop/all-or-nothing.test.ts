@@ -145,6 +145,13 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
     }
   });
 
+  test.for([...SET_UPS, 'mikroorm'])('%s cannot write for a lock that is lost', async (orm) => {
+    if (orm === 'prisma') await generatePrismaClients();
+    const command = [...NODE_24, 'lost-lock.mjs', orm, node.address];
+    const { code, stderr } = await new Program(command, { cwd: root }).finish(240_000);
+    expect(code, stderr).toBe(0);
+  });
+
   describe('a bank on the shortest set-up', () => {
     const members = new Map<string, Awaited<ReturnType<typeof startNodeProcess>>>();
     let servers: string;

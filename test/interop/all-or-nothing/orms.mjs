@@ -1,5 +1,6 @@
 // Each ORM on an engine of engines.mjs: on PostgreSQL if that has a `url`, and otherwise with the manual's set-up.
-// `transaction` gives its callback the same calls with each ORM. `build` makes the object that `save` takes.
+// `transaction` gives its callback the same calls with each ORM, and `alone` has them without a transaction.
+// `build` makes the object that `save` takes.
 import pg from 'pg';
 
 const NOW = 'select current_timestamp as now';
@@ -23,7 +24,10 @@ export const ORMS = {
       save: (body) => tx.insert(note).values(body).returning(),
       now: () => tx[url ? 'execute' : 'all'](sql.raw(NOW)),
     });
-    return { transaction: (run) => db.transaction((tx) => run(callsOn(tx)), mode && { mode }) };
+    return {
+      alone: callsOn(db),
+      transaction: (run) => db.transaction((tx) => run(callsOn(tx)), mode && { mode }),
+    };
   },
 
   async knex({ url, config, mode }) {
@@ -36,7 +40,10 @@ export const ORMS = {
       save: (body) => tx('note').insert(body).returning('id'),
       now: () => tx.raw(NOW),
     });
-    return { transaction: (run) => db.transaction((tx) => run(callsOn(tx)), { mode }) };
+    return {
+      alone: callsOn(db),
+      transaction: (run) => db.transaction((tx) => run(callsOn(tx)), { mode }),
+    };
   },
 
   async kysely({ url, config, mode }) {
@@ -57,7 +64,10 @@ export const ORMS = {
       save: (body) => tx.insertInto('note').values(body).returning('id').execute(),
       now: () => sql.raw(NOW).execute(tx),
     });
-    return { transaction: (run) => db.transaction().execute((tx) => run(callsOn(tx))) };
+    return {
+      alone: callsOn(db),
+      transaction: (run) => db.transaction().execute((tx) => run(callsOn(tx))),
+    };
   },
 
   async mikroorm({ url, config, mode }) {
@@ -92,6 +102,7 @@ export const ORMS = {
       em,
       Account,
       Note,
+      alone: callsOn(em.fork()),
       transaction: (run) => em.fork().transactional((tx) => run(callsOn(tx))),
     };
   },
@@ -111,7 +122,7 @@ export const ORMS = {
       save: (data) => tx.note.create({ data }),
       now: () => tx.$queryRawUnsafe(NOW),
     });
-    return { transaction: (run) => db.$transaction((tx) => run(callsOn(tx))) };
+    return { alone: callsOn(db), transaction: (run) => db.$transaction((tx) => run(callsOn(tx))) };
   },
 
   async sequelize({ url, config, mode }, namespace = undefined) {
@@ -135,6 +146,7 @@ export const ORMS = {
     return {
       db,
       namespace,
+      alone: callsOn({}),
       build: (body) => Note.build(body),
       transaction: (run) =>
         db.transaction((transaction) => run(callsOn(namespace ? {} : { transaction }))),
@@ -200,6 +212,10 @@ export const ORMS = {
       save: (body) => manager.save('note', body),
       now: () => manager.query(NOW),
     });
-    return { db, transaction: (run) => db.transaction((manager) => run(callsOn(manager))) };
+    return {
+      db,
+      alone: callsOn(db.manager),
+      transaction: (run) => db.transaction((manager) => run(callsOn(manager))),
+    };
   },
 };
