@@ -177,12 +177,13 @@ test.each(['directory', 's3'])('backups have a key of their own: %s', async (kin
     for (const { file, sha256 } of databases) expect(sha256).toBe(hashOf(file));
   }
   const dir = join(root, `restored-${kind}`);
-  const options = { dir, address: node.address, from: place, s3: s3?.options };
+  const encryptionKey = readFileSync(OLD, 'utf8');
+  const options = { dir, address: node.address, from: place, s3: s3?.options, encryptionKey };
   await expect(restoreBackup(options)).rejects.toThrow(
     /is encrypted with the key [0-9a-f]{16}: pass a key file/,
   );
   const backupKey = readFileSync(OTHER, 'utf8');
-  await restoreBackup({ ...options, backupKey, encryptionKey: readFileSync(OLD, 'utf8') });
+  await restoreBackup({ ...options, backupKey });
   expect(readable(dir)).toEqual([]);
   const saved = join(root, `${kind}.sqlite`);
   await quorateInProcess(['dump', dir, 'app', saved, '--key-file', OLD]);
