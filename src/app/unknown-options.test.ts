@@ -2,10 +2,12 @@
 import { expect, test } from 'vitest';
 import { quorateConnector } from '../../dist/adapters/db0/index.js';
 import { drizzle } from '../../dist/adapters/drizzle/index.js';
+import { quorateClient } from '../../dist/adapters/knex/index.js';
 import { QuorateDialect } from '../../dist/adapters/kysely/index.js';
 import { createClient } from '../../dist/adapters/libsql/index.js';
 import { PrismaQuorate } from '../../dist/adapters/prisma/index.js';
 import { sqlite3 } from '../../dist/adapters/sqlite3/index.js';
+import { typeormDriver } from '../../dist/adapters/typeorm/index.js';
 import * as quorate from '../../dist/index.js';
 import { nodeForFile } from '../../test/support/adapters/test-node.ts';
 
@@ -55,6 +57,8 @@ const CALLS: Readonly<Record<string, (misspelt: object) => unknown>> = {
   "Drizzle's transaction": (misspelt) => drizzle({ database }).transaction(pay, misspelt),
   Kysely: (misspelt) => new QuorateDialect({ database, ...misspelt }),
   "Kysely's transaction": (transaction) => new QuorateDialect({ database, transaction }),
+  Knex: (misspelt) => quorateClient({ database, ...misspelt }),
+  TypeORM: (misspelt) => typeormDriver({ database, ...misspelt }),
   libSQL: (misspelt) => createClient({ database, ...misspelt }),
   Prisma: (misspelt) => new PrismaQuorate({ database, ...misspelt }),
   sqlite3: (misspelt) => sqlite3({ database, ...misspelt }),

@@ -4,7 +4,7 @@ import Dialect, { type KnexQuery } from 'knex/lib/dialects/better-sqlite3/index.
 import { watchMethod } from '../../client/index.ts';
 import type { Transactional } from '../../client/public.ts';
 import { QuorateError, type Value } from '../../common/base/public.ts';
-import { asNumber, withGetter } from '../connection/index.ts';
+import { asNumber, checkAdapterOptions, withGetter } from '../connection/index.ts';
 import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { rejectFailedCommits } from './failed-commits.ts';
 import { KnexConnection } from './knex-connection.ts';
@@ -40,6 +40,7 @@ export interface QuorateClientConfig {
  * @example const db = knex({ client: quorateClient({ database: node.database('app') }) });
  */
 export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client {
+  checkAdapterOptions('quorateClient()', settings, ['transaction']);
   // Libraries detect SQLite by the class name `Client_SQLite3` and by `client: 'sqlite3'`, so both are kept.
   class Client_SQLite3 extends Dialect {
     constructor(config: Knex.Config) {

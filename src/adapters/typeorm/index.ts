@@ -4,6 +4,7 @@
  */
 
 import type { Transactional } from '../../client/public.ts';
+import { checkAdapterOptions } from '../connection/index.ts';
 import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { isolateDataSources } from './data-sources.ts';
 import { ExpoConnection } from './expo-connection.ts';
@@ -41,6 +42,7 @@ export interface TypeormDriverConfig {
  * @example new DataSource({ type: 'expo', database: 'app', driver: typeormDriver({ database }), entities });
  */
 export function typeormDriver(config: TypeormDriverConfig): TypeormDriver {
+  checkAdapterOptions('typeormDriver()', config, ['transaction']);
   return {
     async openDatabaseAsync() {
       await isolateDataSources();

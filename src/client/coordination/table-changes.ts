@@ -37,10 +37,7 @@ interface LiveOptions<R> extends CallOptions, Pick<ChangesOptions, 'tables'> {
 }
 
 /** Checks what the two forms of `changes()` have in common. Throws INVALID_ARGUMENT. */
-export function checkChangesOptions(
-  options: ChangesOptions,
-  _database: CoordinationDatabase,
-): void {
+export function checkChangesOptions(options: ChangesOptions): void {
   if (typeof options !== 'object' || options === null || Array.isArray(options)) {
     throw invalidArgument("changes() takes an object, such as { tables: ['item'] }");
   }

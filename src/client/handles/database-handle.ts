@@ -104,8 +104,7 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
       return localPages.open(name, mode, this.declared?.declaration ?? '');
     };
     const note = (sql: string) => this.declared?.sent?.note(sql);
-    const watch = { check: context.checkOptions, note };
-    this.local = localPages && new DatabaseReader(open, defaults, watch);
+    this.local = localPages && new DatabaseReader(open, defaults, note);
     if (defaults.schema !== undefined) this.joinMigrations(defaults.schema);
   }
 
@@ -171,7 +170,7 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   changes(
     options: ChangesOptions | RowChangesOptions = {},
   ): AsyncIterableIterator<Change> | AsyncIterableIterator<RowChange> {
-    checkChangesOptions(options, this);
+    checkChangesOptions(options);
     if ('rows' in options) return followRows(this, this.#feedReads, options);
     return this.#changes.follow(options);
   }

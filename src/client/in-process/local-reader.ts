@@ -1,7 +1,7 @@
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import { closedError } from '../call-errors.ts';
 import type { RunRequest, StatementText } from '../links/link.ts';
-import { checkOptions, NO_OPTIONS } from '../options.ts';
+import { checkCallOptions, NO_OPTIONS } from '../options.ts';
 import {
   INTEGER_READERS,
   integerRange,
@@ -75,12 +75,6 @@ const FACTORIES: Readonly<Record<RowForm, WeakMap<readonly string[], RowFactory>
 
 type Defaults = Pick<LocalOptions, 'integers' | 'dates' | 'rows'>;
 
-interface Watch {
-  /** Validates the options of a local read, and throws if one is invalid. */
-  check(options: LocalOptions): void;
-  note?(sql: string): void;
-}
-
 /**
  * Implements `Database.local`, which reads the data of this process's node. Each query sees the newest applied version of the
  * database, except that all queries inside one `snapshot()` callback see the same version.
@@ -88,19 +82,20 @@ interface Watch {
 export class DatabaseReader implements LocalReader {
   readonly #open: (mode: LocalMode) => LocalView;
   readonly #defaults: Defaults;
-  readonly #watch: Watch;
+  /** Is told the SQL of each query. */
+  readonly #note: ((sql: string) => void) | undefined;
   /** True in the reader that a `snapshot()` callback gets. Its `#open` always returns the view of that snapshot. */
   readonly #isSnapshot: boolean;
 
   constructor(
     open: (mode: LocalMode) => LocalView,
     defaults: Defaults,
-    watch: Watch = { check: checkOptions },
+    note?: (sql: string) => void,
     isSnapshot = false,
   ) {
     this.#open = open;
     this.#defaults = defaults;
-    this.#watch = watch;
+    this.#note = note;
     this.#isSnapshot = isSnapshot;
   }
 
@@ -113,7 +108,7 @@ export class DatabaseReader implements LocalReader {
       return view;
     };
     try {
-      return run(new DatabaseReader(pinned, this.#defaults, this.#watch, true));
+      return run(new DatabaseReader(pinned, this.#defaults, this.#note, true));
     } finally {
       isOver = true;
       view.close();
@@ -146,9 +141,9 @@ export class DatabaseReader implements LocalReader {
     options: LocalOptions,
     rowsMax: number,
   ): Row[] {
-    if (options !== NO_OPTIONS) this.#watch.check(options);
+    if (options !== NO_OPTIONS) checkCallOptions(options);
     const { sql, parameters } = toStatement(statement, args, options.dates ?? this.#defaults.dates);
-    this.#watch.note?.(sql);
+    this.#note?.(sql);
     const integers = options.integers ?? this.#defaults.integers ?? 'auto';
     const view = this.#open('statement');
     if (options.maxStaleness !== undefined) refuseStale(view.state, options.maxStaleness);

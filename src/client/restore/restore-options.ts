@@ -10,6 +10,7 @@ import {
   type OptionRule,
   type OptionRules,
   QuorateError,
+  refuseUnknownOptions,
   TOKENS_DATABASE,
 } from '../../common/base/index.ts';
 import { invalidArgument } from '../call-errors.ts';
@@ -55,12 +56,8 @@ function isName(value: unknown): boolean {
 /** Throws INVALID_ARGUMENT, also for unknown options: a misspelt `as` or `tables` would replace the whole database. */
 function check(options: CopyOptions, rules: Readonly<Record<string, OptionRule>>): void {
   checkOptions(options);
+  refuseUnknownOptions('a restore or copy', options, Object.keys(rules));
   for (const [name, value] of Object.entries(options)) {
-    if (!Object.hasOwn(rules, name)) {
-      throw invalidArgument(
-        `unknown option ${name}; the valid options are ${Object.keys(rules).join(', ')}`,
-      );
-    }
     if (value !== undefined) checkOption(name, value, rules[name]);
   }
 }

@@ -87,14 +87,15 @@ describe('through each API', () => {
     ).toEqual([]);
   });
 
-  test("only Quorate's own API refuses $N for their order", () => {
+  test("Quorate's own API and the ORMs refuse $N for their order, and the drivers do not", () => {
     const refusing = (places: string): string[] =>
       trips
         .filter(({ given, outcome }) => given === places && outcome === 'refused')
         .map(({ api }) => api);
     const added = (places: string, inOrder: string): Set<string> =>
       new Set(refusing(places).filter((api) => !refusing(inOrder).includes(api)));
-    expect(added('$2, $1', '$1, $2')).toEqual(new Set(['Quorate']));
+    const orms = ['db0', 'Kysely', 'Prisma', 'TypeORM'].flatMap((name) => [name, `${name}†`]);
+    expect(added('$2, $1', '$1, $2')).toEqual(new Set(['Quorate', ...orms]));
     expect(added('$2, $1 by name', '$1, $2 by name')).toEqual(new Set());
     expect(refusing('?2, ?1')).not.toContain('Quorate');
   });
