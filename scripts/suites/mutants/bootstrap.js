@@ -4,7 +4,7 @@ const BOOTSTRAP = 'core/node/bootstrap/peer-bootstrap.ts';
 const TESTS = 'proof/sim/peers.long.test.ts';
 const SIMULATED = [TESTS, 'peers create one cluster and never a second'];
 const RESTORED = [TESTS, 'of several restored directories'];
-const NEW_DISK = ['proof/sim/new-disk.long.test.ts', 'a single node that others join'];
+const NEW_DISK = ['proof/sim/new-disk.long.test.ts', 'a member with a new disk'];
 
 /** @type {import('./catalogue.js').Mutant[]} */
 export const bootstrap = [
