@@ -1,7 +1,7 @@
 // Measures what `settleOutcomes` costs: the CPU time of a client and three nodes, with the option against without it.
 // The last kind of write compares Quorate's own API with the same write when it is settled.
 //
-//   npm run build && npm run build:proof && node bench/settling.mjs [ROUNDS]
+//   npm run build && npm run build:proof && node bench/settling.mjs [ROUNDS] [PATTERN]
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +12,8 @@ import { connect, startNode } from '../dist/index.js';
 import { freePort } from '../test/support/launch/free-port.js';
 
 const ROUNDS = Number(process.argv[2] ?? 11);
+/** Selects lines of the output. */
+const PATTERN = new RegExp(process.argv[3] ?? '');
 const WARM_UP_ROUNDS = 4;
 /** The number of writes in a round, by the number of writers. */
 const WRITES_PER_ROUND = new Map([
@@ -89,8 +91,9 @@ try {
   for (const [client, database] of Object.entries(clients)) {
     for (const [write, newWriter] of Object.entries(WRITES)) {
       for (const count of WRITES_PER_ROUND.keys()) {
-        const figures = await compare(database, newWriter, count);
-        console.log(`${client}, ${write}, ${count} at once: ${figures}`);
+        const title = `${client}, ${write}, ${count} at once`;
+        if (PATTERN.test(title))
+          console.log(`${title}: ${await compare(database, newWriter, count)}`);
       }
     }
   }

@@ -29,8 +29,8 @@ const kysely = (database: Database) => new Kysely({ dialect: new QuorateDialect(
 const PIPELINED: Record<string, Reading> = {
   Drizzle: (database, decide) =>
     drizzle({ database }).transaction(async (tx) => decide(await tx.all(PAYMENTS))),
-  'Drizzle with settleOutcomes': (database, decide) =>
-    drizzle({ database, settleOutcomes: true }).transaction(async (tx) =>
+  'Drizzle without settleOutcomes': (database, decide) =>
+    drizzle({ database, settleOutcomes: false }).transaction(async (tx) =>
       decide(await tx.all(PAYMENTS)),
     ),
   Kysely: (database, decide) =>
