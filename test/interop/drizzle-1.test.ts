@@ -25,7 +25,7 @@ const TABLE = 'create table item (id integer primary key, name text not null);';
 const MORE = `
 const { defineRelations, sql } = await import('drizzle-orm');
 const { item } = schema;
-await transaction((tx) => tx.insert(item).values({ name: 'desk lamp' }));
+await db.transaction((tx) => tx.insert(item).values({ name: 'desk lamp' }));
 console.log(await db.select().from(item));
 const related = drizzle({ database, relations: defineRelations({ item }), strictDates: false });
 console.log(await related.query.item.findMany());
@@ -58,7 +58,7 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
     copyPackage(join(root, 'node_modules/quorate'));
     const page = readFileSync(join(checkout, 'docs/integrations/drizzle.md'), 'utf8');
     const sample = /^```ts\n(.*?)^```/ms.exec(page)?.[1] ?? '';
-    const program = sample.replace(': typeof db.transaction', '') + MORE;
+    const program = sample + MORE;
     writeFileSync(join(root, 'sample.mjs'), program);
     writeFileSync(join(root, 'package.json'), '{"type":"module"}');
     writeFileSync(join(root, 'schema.js'), SCHEMA);

@@ -13,7 +13,19 @@ import { interoperabilityRequired } from './peers.ts';
 const PAGE = 'docs/integrations/drizzle.md';
 const MIGRATIONS = `${PAGE}#migrations-and-drizzle-kit`;
 const [INSTALL_AUTH, GENERATE_AUTH] = blocks(`${PAGE}#better-auth`, 'sh');
-const [LOCKED] = blocks(`${PAGE}#write-under-a-lock`, 'ts');
+/** A fence by hand, as the manual of release 0.8.0 has it. */
+const LOCKED = `
+  import { sql } from 'drizzle-orm';
+  import { database, db } from './db.js';
+  import { note } from './schema.js';
+  async function addReport({ fence }) {
+    const check = sql(Object.assign(fence.sql.split('?'), { raw: [] }), ...fence.args);
+    await db.transaction(async (tx) => {
+      await tx.run(check);
+      await tx.insert(note).values({ text: 'report' });
+    });
+  }
+  await database.lock('report', {}, addReport);`;
 const FILES = {
   'package.json': '{"type":"module"}',
   'db.ts': blocks(PAGE, 'ts')[0],

@@ -362,7 +362,6 @@ const SURROUNDINGS = {
       import { note } from './schema.js';
       const app = new Hono();`,
   },
-  'drizzle-write-under-a-lock': { files: projectOf('drizzle'), after: 'await database.close();' },
   'drizzle-better-auth': besideSetUp('drizzle', SIGN_UP, {
     'drizzle/0000_note.sql': `CREATE TABLE user (id, createdAt, updatedAt, name, email, emailVerified, image);
       CREATE TABLE session (id, createdAt, updatedAt, userId, token, expiresAt, ipAddress, userAgent);
@@ -413,6 +412,8 @@ const SURROUNDINGS = {
     "await transaction((transaction) => db.query('select id from note', { transaction }));",
   ),
   typeorm: setUp('typeorm', "await transaction((manager) => manager.save('Note', NOTE));"),
+  'drizzle-retry-after-a-failover': afterSetUp('drizzle'),
+  'kysely-retry-after-a-failover': afterSetUp('kysely'),
   'knex-retry-after-a-failover': afterSetUp('knex'),
   'prisma-retry-after-a-failover': { ...afterSetUp('prisma'), command: ['prisma', 'generate'] },
   'sequelize-retry-after-a-failover': afterSetUp('sequelize'),

@@ -95,7 +95,7 @@ function makeConcurrent(project: Project, orm: string): void {
     drizzle: ['db.transaction(run, config)', "db.transaction(run, { mode: 'concurrent' })"],
     knex: ['db.transaction(run)', "db.transaction(run, { mode: 'concurrent' })"],
     sequelize: ['db.transaction(run)', "db.transaction({ type: 'CONCURRENT' }, run)"],
-  }[orm] ?? ['({ database })', "({ database, transaction: { mode: 'concurrent' } })"];
+  }[orm] ?? ['{ database })', "{ database, transaction: { mode: 'concurrent' } })"];
   const setUp = project.read('db.ts');
   expect(setUp).toContain(before);
   project.write('db.ts', setUp.replace(before, after));
