@@ -45,7 +45,8 @@ export class Project {
     const modules = join(this.directory, 'node_modules');
     fs.mkdirSync(modules, { recursive: true });
     copyPackage(join(modules, 'quorate'), { folders: ['bin', 'dist/app'] });
-    for (const name of linked)
+    // An installed package may have brought one of them along.
+    for (const name of linked.filter((each) => !fs.existsSync(join(modules, each))))
       fs.symlinkSync(join(CHECKOUT, 'node_modules', name), join(modules, name));
   }
 
