@@ -139,7 +139,7 @@ test('ready({ local: true }) on a member with an empty disk waits for its data, 
   await using node = await startNode({ ...place, log: () => undefined });
   const read = node
     .ready({ local: true })
-    .then(() => node.database('app').local.all('SELECT text FROM note'));
+    .then(() => node.database('app').local?.all('SELECT text FROM note'));
   // This gives up waiting for the promotion.
   await Promise.race([node.ready(), read]);
   await expect(node.ready({ local: true, timeoutMs: 100 })).rejects.toMatchObject({
