@@ -73,7 +73,7 @@ describe.skipIf(missing !== undefined)(
       node = await startNode({
         dir: join(project.root, 'node'),
         address,
-        http: { address: httpAddress },
+        http: { address: httpAddress, database: 'remote' },
       });
       await node.ready();
       env = { QUORATE_SERVERS: address, QUORATE_STANDBY: '0' };
