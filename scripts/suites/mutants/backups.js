@@ -383,9 +383,9 @@ export const backups = [
     rule: 'INTACT',
     patches: [
       [
-        RETENTION,
-        '({ manifest }) => manifest !== undefined && isEncryptedBackup(manifest)',
-        "({ files }) => (files.get('a.sqlite') ?? 0) % 4096 > 0",
+        'backups/schedule/missing-key.ts',
+        'manifest !== undefined && isEncryptedBackup(manifest)',
+        "manifest && folders.some(({ files }) => (files.get('a.sqlite') ?? 0) % 4096 > 0)",
       ],
     ],
     directed: [SIMULATED, 'a truncated database does not pass'],
