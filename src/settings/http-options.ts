@@ -18,7 +18,8 @@ export const HTTP_OPTIONS: Options = {
   '--http-dashboard read|write|off':
     'whether the dashboard is read-only (the default), can also write, or is off; open it with quorate dashboard',
   '--http-consistency LEVEL': 'consistency of reads over HTTP: linearizable (default) or lease',
-  '--http-database NAME': "database to use when a client's URL has no path; without it, @libsql/client must name one in an HTTP URL, and other clients use app",
+  '--http-database NAME':
+    "database to use when a client's URL has no path; without it, @libsql/client must name one in an HTTP URL, and other clients use app",
   '--http-url URL': 'URL that reaches this particular node, for clients behind a load balancer',
 };
 

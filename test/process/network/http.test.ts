@@ -117,7 +117,13 @@ test('with a certificate the port speaks HTTPS, and with a token too clients nee
   const status = (token: string): Promise<number | undefined> =>
     new Promise((resolve, reject) => {
       const headers = { authorization: `Bearer ${token}` };
-      const options = { port, host: '127.0.0.1', path: '/app/v2/pipeline', method: 'POST', headers };
+      const options = {
+        port,
+        host: '127.0.0.1',
+        path: '/app/v2/pipeline',
+        method: 'POST',
+        headers,
+      };
       const checkServerIdentity = (): undefined => undefined;
       const sent = request({ ...options, ca, checkServerIdentity }, (response) => {
         response.resume();
