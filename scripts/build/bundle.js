@@ -99,7 +99,7 @@ function write(name, code) {
 }
 
 /** Returns the chunks for some entries. `inlined` matches the packages that they contain. */
-async function chunksOf(files, { inlined = /^(?:@noble\/hashes|croner$)/, transform, ...output }) {
+async function chunksOf(files, { inlined = /^(?:@noble\/|croner$)/, transform, ...output }) {
   const input = Object.entries(files).map(([name, file]) => [name, join(source, file)]);
   const bundled = await rolldown({
     input: Object.fromEntries(input),
@@ -125,7 +125,7 @@ async function threadScript(file) {
   const [{ code }] = await chunksOf(
     { thread: file },
     {
-      inlined: /^(?:@noble\/hashes|croner$|yaml$|aws4fetch$)/,
+      inlined: /^(?:@noble\/|croner$|yaml$|aws4fetch$)/,
       transform: { define: { 'import.meta.url': 'undefined' } },
       format: 'cjs',
       codeSplitting: false,

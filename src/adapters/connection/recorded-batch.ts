@@ -8,7 +8,7 @@ import {
 } from '../../client/index.ts';
 import { assert, isBytes, QuorateError, type Random } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
-import { CHACHA20_KEY_BYTES } from '../../common/wire/index.ts';
+import { RESULTS_KEY_BYTES } from '../../common/wire/index.ts';
 import { withDetails } from './failover.ts';
 import { Marker, type MarkerRow } from './marker.ts';
 
@@ -72,7 +72,7 @@ function hasOnlyCounters({ statements }: Write): boolean {
 
 /** The results are stored encrypted, and the key is dropped after the call. So deleted rows do not live on in a marker. */
 function randomKey(random: Random): Uint8Array {
-  const key = new Uint8Array(CHACHA20_KEY_BYTES);
+  const key = new Uint8Array(RESULTS_KEY_BYTES);
   for (let at = 0; at < key.length; at += 4) {
     const word = random.uint32();
     for (let i = 0; i < 4; i++) key[at + i] = word >>> (i * 8);

@@ -1,6 +1,6 @@
+import { chacha20 } from '@noble/ciphers/chacha.js';
 import { ByteReader, ByteWriter } from '../../base/index.ts';
 import { listOf } from '../message-table.ts';
-import { chacha20 } from './chacha20.ts';
 import { RESULT, type StatementResult } from './response.ts';
 import { readBytes, writeBytes } from './value.ts';
 
@@ -11,6 +11,10 @@ export interface StoredResults {
   /** The row batches of the statements, in order. Statements without columns have none if no rows follow. */
   readonly rows: readonly Uint8Array[];
 }
+
+export const RESULTS_KEY_BYTES = 32;
+/** A key serves only one value, so the nonce can be zero. */
+const NONCE = new Uint8Array(12);
 
 const RESULTS = listOf(RESULT);
 const ROWS = listOf({ write: writeBytes, read: readBytes });
@@ -23,11 +27,11 @@ export function encryptResults(
 ): Uint8Array {
   const writer = ByteWriter.pooled().raw(results);
   ROWS.write(writer, rows);
-  return chacha20(key, writer.finish());
+  return chacha20(key, NONCE, writer.finish());
 }
 
 /** Throws DecodeError. */
 export function decryptResults(key: Uint8Array, stored: Uint8Array): StoredResults {
-  const reader = new ByteReader(chacha20(key, Uint8Array.from(stored)));
+  const reader = new ByteReader(chacha20(key, NONCE, stored));
   return { results: RESULTS.read(reader), rows: ROWS.read(reader) };
 }
