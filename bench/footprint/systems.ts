@@ -99,7 +99,7 @@ export async function postgresSystem(
 
 async function packedWalBytes(cluster: PostgresCluster, from: number, to: number): Promise<number> {
   let bytes = 0;
-  for (let at = from; at < to; ) {
+  for (let at = from; at < to;) {
     const path = await cluster.query(
       0,
       `select current_setting('data_directory') || '/pg_wal/' || pg_walfile_name('0/1'::pg_lsn + ${at})`,

@@ -25,7 +25,7 @@ export async function closedLoop(
   let operations = 0;
   let last = begin;
   const client = async (index: number): Promise<void> => {
-    for (let started = begin; started < end; ) {
+    for (let started = begin; started < end;) {
       await operation(index);
       last = performance.now();
       histogram.record(Math.max(1, Math.round((last - started) * 1e6)));

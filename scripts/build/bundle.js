@@ -106,6 +106,8 @@ async function chunksOf(files, { inlined = /^(?:@noble\/|croner$)/, transform, .
     platform: 'node',
     external: (id) => !/^(?:\.|\/|[A-Za-z]:)/.test(id) && !inlined.test(id),
     transform,
+    // The modules' entry points re-export so much that this optimization finds cycles, gives up, and warns.
+    experimental: { chunkOptimization: { avoidRedundantChunkLoads: false } },
   });
   const { output: chunks } = await bundled.generate({ comments: false, ...output });
   await bundled.close();

@@ -12,10 +12,7 @@ type ThreadFile = 'consensus-thread.js' | 'sql-thread.js' | 'check-thread.js' | 
  * leave them behind, so the package also has each of them embedded in a module, which those tools take along.
  */
 export type ShippedFile =
-  | ThreadFile
-  | 'reader-thread.cjs'
-  | 'sqlite3.wasm'
-  | `../dashboard/page/${string}`;
+  ThreadFile | 'reader-thread.cjs' | 'sqlite3.wasm' | `../dashboard/page/${string}`;
 
 /** A bundle that applications load, or that shares its code with those. It has no embedded copy. */
 type Bundle = `quorate-${string}.cjs`;

@@ -106,7 +106,7 @@ async function minimise(
     return true;
   };
   for (let size = best.length >> 1; size >= 1 && tries > 0; size >>= 1) {
-    for (let at = 0; at < best.length && tries > 0; ) {
+    for (let at = 0; at < best.length && tries > 0;) {
       const without = Buffer.concat([best.subarray(0, at), best.subarray(at + size)]);
       if (!(await attempt(new Uint8Array(without)))) at += size;
     }

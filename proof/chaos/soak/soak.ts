@@ -147,7 +147,7 @@ async function run(chosen: Settings, root: string, samples: SoakSamples): Promis
     traffic.start(chosen.pace);
     const startedAt = performance.now();
     let still = 0;
-    for (let before = 0; performance.now() - startedAt < chosen.seconds * 1000; ) {
+    for (let before = 0; performance.now() - startedAt < chosen.seconds * 1000;) {
       await sleep(chosen.everySeconds * 1000);
       const { steps } = traffic;
       still = steps === before ? still + 1 : 0;

@@ -64,7 +64,7 @@ export class Shrinker {
     if (failure === undefined) return undefined;
     this.#best = { reduction: start, failure };
     this.#say(`run 1: ${failure.symptom} ${seconds(failure.atMs)} after the faults began`);
-    for (let before = Number.NaN; before !== this.#size(); ) {
+    for (let before = Number.NaN; before !== this.#size();) {
       before = this.#size();
       await this.#laterFaults();
       await this.#parts();

@@ -94,12 +94,7 @@ export function isFaultless({ swarm, hasDefects }: Profile): boolean {
  * not know format 2. 'wrong deltas': programs send some, and one replica finds some. 'timed': commit times are checked.
  */
 export type FormatPlan =
-  | 'format 1'
-  | 'format 2'
-  | 'switching'
-  | 'older joiners'
-  | 'wrong deltas'
-  | 'timed';
+  'format 1' | 'format 2' | 'switching' | 'older joiners' | 'wrong deltas' | 'timed';
 
 /** Whether `Profile.patience` applies to a node. */
 export function isPatient(id: NodeId): boolean {

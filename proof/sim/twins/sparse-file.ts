@@ -5,7 +5,7 @@ function* partsOf(
   offset: number,
   bytes: Uint8Array,
 ): Generator<[block: number, start: number, part: Uint8Array]> {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const start = (offset + at) % BLOCK_BYTES;
     const part = bytes.subarray(at, at + BLOCK_BYTES - start);
     yield [Math.floor((offset + at) / BLOCK_BYTES), start, part];

@@ -155,7 +155,7 @@ export class NewDisk {
     const world = this.#world;
     const { scheduler, fleet } = world;
     const network = world.network.at('writer');
-    for (const end = scheduler.now() + durationMs; scheduler.now() < end; ) {
+    for (const end = scheduler.now() + durationMs; scheduler.now() < end;) {
       const id = ++this.#lastWrite;
       const servers = [fleet.addresses[id % fleet.addresses.length]];
       const client = createClient({ network, clock: scheduler, random: this.#random, servers });

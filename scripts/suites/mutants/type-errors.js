@@ -1,6 +1,6 @@
 // Finds the mutants that do not compile. Such a mutant could fail a test because it is nonsense, not because of its bug.
 import { join, resolve } from 'node:path';
-import { API } from 'typescript/unstable/sync';
+import { API } from 'typescript/sync';
 import { editsOf, mutated } from './catalogue.js';
 
 /** @typedef {import('./catalogue.js').Mutant} Mutant */

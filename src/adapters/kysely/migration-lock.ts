@@ -84,7 +84,7 @@ async function takeRow(
   const take = `update ${table} set is_locked = ${sign} where id = ? and (is_locked = ? or ${isFree})`;
   const set = (value: string): string =>
     `update ${table} set is_locked = ${value} where id = ? and is_locked * ${sign} > 0`;
-  for (let isTaken = false; !isTaken; ) {
+  for (let isTaken = false; !isTaken;) {
     const row = await database.first(findOwner, [lockRowId]);
     if (row !== undefined) await sleep(database, EXPIRY_MS, lock?.signal);
     try {

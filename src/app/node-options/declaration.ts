@@ -4,15 +4,7 @@ import type { StartOptions } from '../options.ts';
 
 /** The sections of `quorate start --help-all` that list options of the node. */
 export type HelpSection =
-  | 'node'
-  | 'cluster'
-  | 'security'
-  | 'http'
-  | 'backups'
-  | 'logging'
-  | 'manual'
-  | 'tuning'
-  | 'limits';
+  'node' | 'cluster' | 'security' | 'http' | 'backups' | 'logging' | 'manual' | 'tuning' | 'limits';
 
 /** The value of each flag, by its name with the dashes. */
 export type FlagValues = Readonly<Record<string, string | number | boolean | undefined>>;

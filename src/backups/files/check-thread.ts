@@ -52,7 +52,7 @@ function hashOf(path: string): Pick<CheckedFile, 'bytes' | 'sha256'> {
   const file = openSync(path, 'r');
   try {
     const hash = createHash('sha256');
-    for (let bytes = 0; ; ) {
+    for (let bytes = 0; ;) {
       const count = readSync(file, chunk, 0, chunk.length, bytes);
       if (count === 0) return { bytes, sha256: hash.digest('hex') };
       hash.update(chunk.subarray(0, count));

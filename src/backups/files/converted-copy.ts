@@ -95,7 +95,7 @@ function openFile(path: string): ByteFile {
     },
     read: (offset, target) => readSync(descriptor, target, 0, target.length, offset),
     write(offset, heap, from, count) {
-      for (let done = 0; done < count; )
+      for (let done = 0; done < count;)
         done += writeSync(descriptor, heap, from + done, count - done, offset + done);
     },
     truncate: (size) => ftruncateSync(descriptor, size),

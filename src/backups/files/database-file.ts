@@ -88,7 +88,7 @@ export async function openDatabaseFile(
       async *chunks() {
         const lockByteAt = (LOCK_BYTE_PAGE - 1) * PAGE_SIZE_BYTES;
         const sizeBytes = pages * PAGE_SIZE_BYTES;
-        for (let at = 0; at < sizeBytes; ) {
+        for (let at = 0; at < sizeBytes;) {
           const chunk = await readAt(
             path,
             file,
@@ -119,7 +119,7 @@ async function readAt(
   length: number,
 ): Promise<Uint8Array> {
   const chunk = new Uint8Array(length);
-  for (let filled = 0; filled < length; ) {
+  for (let filled = 0; filled < length;) {
     const { bytesRead } = await file
       .read(chunk, filled, length - filled, at + filled)
       .catch((error: unknown) => {

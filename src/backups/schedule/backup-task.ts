@@ -386,7 +386,7 @@ export class BackupTask {
   /** Looks for a revert right after the start, since restores wait for that, and without a log no supervisor does it. */
   async #checkHistoryOnce(): Promise<void> {
     const { signal } = this.#abort;
-    for (let pauseMs = TICK_MS; !signal.aborted; ) {
+    for (let pauseMs = TICK_MS; !signal.aborted;) {
       await sleep(this.#clock, pauseMs, signal).catch(() => undefined);
       if (signal.aborted || this.#last === undefined || !this.#hasAnything) continue;
       if (this.#history.stateOf(this.#last.name) === 'own') return;

@@ -79,7 +79,7 @@ async function archivedIndex(
 
 /** Elections and the claims of backups add entries too, but a restore lacks nothing without those. */
 async function hasWritesAfter({ node }: FinalArchiveContext, index: number): Promise<boolean> {
-  for (let after = index; ; ) {
+  for (let after = index; ;) {
     const piece = await node.readLog(after);
     if (piece === undefined) return true;
     for (const { entries } of readRuns(piece.bytes))

@@ -99,7 +99,7 @@ export class FinalUpload {
   async #attempt(signal: AbortSignal): Promise<void> {
     const { storage, node } = this.#context;
     const tail = await this.#findTail(signal);
-    for (let { last } = tail; last < this.#target; ) {
+    for (let { last } = tail; last < this.#target;) {
       const file = await this.#fileAfter(last);
       const [name, content] = [logFileName(file), file.content()];
       this.#allow(FAILING_MS + content.length / BYTES_PER_MS);

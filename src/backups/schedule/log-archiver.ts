@@ -99,8 +99,7 @@ export class LogArchiver {
     await this.#round;
     if (storage === undefined) return;
     try {
-      for (let isAll = false; !isAll && this.#last < index; )
-        isAll = await this.#readPiece(storage);
+      for (let isAll = false; !isAll && this.#last < index;) isAll = await this.#readPiece(storage);
       await this.#ship(storage);
     } catch (error) {
       this.problem = messageOf(error);
@@ -118,7 +117,7 @@ export class LogArchiver {
 
   async #run(): Promise<void> {
     const { signal } = this.#ending;
-    for (let isLast = false; !isLast && !this.isBroken; ) {
+    for (let isLast = false; !isLast && !this.isBroken;) {
       isLast = signal.aborted;
       this.#round = this.#runRound(isLast);
       await this.#round;
@@ -133,7 +132,7 @@ export class LogArchiver {
     try {
       // If writing a full file failed in the last round, retry that before reading more entries.
       if (this.#file?.isFull === true) await this.#ship(storage);
-      for (let isAll = false; !isAll && this.#storage === storage; )
+      for (let isAll = false; !isAll && this.#storage === storage;)
         isAll = await this.#readPiece(storage);
       const isDue = isLast || this.#platform.clock.now() - this.#shippedAt >= SHIP_MS;
       if (isDue && !this.#isStaged) await this.#ship(storage);

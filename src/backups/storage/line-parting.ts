@@ -94,7 +94,7 @@ async function search(
 ): Promise<{ readonly found: DatedEntry | undefined; readonly before: DatedEntry | undefined }> {
   let found: DatedEntry | undefined;
   let before: DatedEntry | undefined;
-  for (let low = 0, high = files.length; low < high; ) {
+  for (let low = 0, high = files.length; low < high;) {
     const middle = (low + high) >>> 1;
     const entries = await read(files[middle]);
     const [passing, failing] = [entries.find(passes), entries.findLast((each) => !passes(each))];

@@ -79,7 +79,7 @@ export async function followGrowth<T>(
   read: (name: string) => Promise<T>,
 ): Promise<T> {
   const { folder, first, last } = file;
-  for (let { name } = file; ; ) {
+  for (let { name } = file; ;) {
     try {
       return await read(name);
     } catch (error) {

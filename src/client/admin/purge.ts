@@ -147,7 +147,7 @@ class Purge {
    * been sent old data by a leader that finished only later in that round.
    */
   async #scrubAll(index: number): Promise<readonly Member[]> {
-    for (let cleanRounds = 0; ; ) {
+    for (let cleanRounds = 0; ;) {
       const members = await this.#members();
       const reasons = await this.#askAll(
         members,

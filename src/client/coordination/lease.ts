@@ -246,7 +246,7 @@ export class Leases {
     const { expiryMs, gapMs, waiterRenewalMs } = this.timing;
     const waiter = [name, holder, MISSED_RENEWALS * waiterRenewalMs];
     let waitsSince = Number.NEGATIVE_INFINITY;
-    for (let seen = 0; ; ) {
+    for (let seen = 0; ;) {
       let ahead = 0;
       try {
         const options = { timeoutMs: Math.min(CALL_MS, call.remainingMs), signal };

@@ -147,12 +147,7 @@ export interface HealthEvidence {
 
 /** Whether a member is healthy, or else why not. */
 export type MemberCondition =
-  | 'healthy'
-  | 'quarantined'
-  | 'disk-full'
-  | 'disk-stalled'
-  | 'cut-off'
-  | 'behind';
+  'healthy' | 'quarantined' | 'disk-full' | 'disk-stalled' | 'cut-off' | 'behind';
 
 /** Stands for "no row was inserted" where 0 would be ambiguous. SQLite itself never chooses this row id. */
 export const NO_ROWID: bigint = -(2n ** 63n);

@@ -27,13 +27,7 @@ export type FastPath = keyof typeof FAST_PATHS;
 
 /** A path that can run everything of its kind, and whose errors reach the caller. */
 export type GeneralPath =
-  | 'reader'
-  | 'dry-run'
-  | 'writer'
-  | 'session'
-  | 'batch'
-  | 'migration'
-  | 'restore';
+  'reader' | 'dry-run' | 'writer' | 'session' | 'batch' | 'migration' | 'restore';
 
 export type Path = FastPath | GeneralPath;
 

@@ -91,7 +91,7 @@ export function firstPlaceholder(sql: string): string | undefined {
 
 /** Yields the placeholders in order. Uses a regular expression search, since the tokenizer is 20 times slower. */
 function* placeholdersIn(sql: string): Generator<string, undefined, undefined> {
-  for (let at = 0; ; ) {
+  for (let at = 0; ;) {
     MARK.lastIndex = at;
     const found = MARK.exec(sql);
     if (found === null) return;

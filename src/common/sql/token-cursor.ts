@@ -85,7 +85,7 @@ export class TokenCursor {
 
   #moveTo(from: number): void {
     const sql = this.#sql;
-    for (let at = from; at < sql.length; ) {
+    for (let at = from; at < sql.length;) {
       const token = tokenAt(sql, at);
       at = token.end;
       if (isBlank(token)) continue;

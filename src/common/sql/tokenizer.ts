@@ -75,7 +75,7 @@ function enclosed(text: string, start: number): Token {
 
 /** Returns all tokens of a text. Together they cover it without gaps. */
 export function* tokens(text: string): Generator<Token, void, undefined> {
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0; at < text.length;) {
     const token = tokenAt(text, at);
     yield token;
     at = token.end;

@@ -73,7 +73,7 @@ export function nameAt(words: readonly Word[], at: number): NameAt {
 /** Splits a list of tokens at the commas that are not inside parentheses. */
 export function partsOf(words: readonly Word[]): (readonly Word[])[] {
   const parts: (readonly Word[])[] = [];
-  for (let start = 0; words.length > 0 && start <= words.length; ) {
+  for (let start = 0; words.length > 0 && start <= words.length;) {
     const next = findOutside(words, [','], start);
     const end = next < 0 ? words.length : next;
     parts.push(words.slice(start, end));

@@ -30,7 +30,7 @@ export class TextKey {
     if (!BEYOND_ASCII.test(text)) return text.toLowerCase();
     let key = '';
     let partStart = 0;
-    for (let start = 0; start < text.length; ) {
+    for (let start = 0; start < text.length;) {
       const code = codeAt(text, start);
       const second = start + lengthOf(code);
       const end = segmentEnd(text, second);

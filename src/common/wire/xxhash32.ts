@@ -39,7 +39,7 @@ export class XxHash32 {
 
   update(bytes: Uint8Array): this {
     this.#totalBytes += bytes.length;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const part = bytes.subarray(at, at + BLOCK_BYTES - this.#blockBytes);
       this.#block.set(part, this.#blockBytes);
       this.#blockBytes += part.length;

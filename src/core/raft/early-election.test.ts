@@ -21,7 +21,7 @@ class Cluster {
   }
 
   pass(ms: number): void {
-    for (const end = this.cluster.now + ms; this.cluster.now < end; ) {
+    for (const end = this.cluster.now + ms; this.cluster.now < end;) {
       this.cluster.now += 5;
       for (const node of this.nodes) {
         if (node.nextTick <= this.cluster.now) this.cluster.step(node, { kind: 'tick' });

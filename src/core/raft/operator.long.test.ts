@@ -28,12 +28,12 @@ class Operated {
 
   pass(ms: number): void {
     const { cluster } = this;
-    for (const end = cluster.now + ms; cluster.now < end; ) {
+    for (const end = cluster.now + ms; cluster.now < end;) {
       cluster.now += STEP_MS;
       for (const node of cluster.nodes.values()) {
         if (node.nextTick <= cluster.now) cluster.step(node, { kind: 'tick' });
       }
-      for (let busy = true; busy; ) {
+      for (let busy = true; busy;) {
         busy = cluster.packets.length > 0;
         for (const packet of cluster.packets.splice(0)) cluster.deliver(packet);
         for (const node of cluster.nodes.values()) while (cluster.persist(node)) busy = true;

@@ -38,7 +38,7 @@ class SlowCluster {
   }
 
   pass(ms: number): void {
-    for (const end = this.cluster.now + ms; this.cluster.now < end; ) {
+    for (const end = this.cluster.now + ms; this.cluster.now < end;) {
       this.cluster.now += 20;
       for (const node of this.nodes) this.#write(node);
       this.#deliver();

@@ -331,7 +331,7 @@ describe('extension on a real node', () => {
       results: [{ columns: [] }, { rowsAffected: 2 }, { columns: ['x'] }],
     });
     ask(run(2, '', { kind: 'batch', statements: ['DELETE FROM b', 'nonsense'].map(statement) }));
-    for (answer = await next(); answer.type === 'rows'; ) answer = await next();
+    for (answer = await next(); answer.type === 'rows';) answer = await next();
     expect(answer).toMatchObject({ type: 'failure', statementIndex: 1 });
     ask({ type: 'describe', request: 3, database: 'db', sql: 'SELECT x FROM b WHERE x = :a' });
     expect(await next()).toMatchObject({

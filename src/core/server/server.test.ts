@@ -315,7 +315,7 @@ describe('back-pressure', () => {
     const batch = writer.end(true);
     // Sends rows as a reader does: two batches ahead, then one per credit, until no more credit comes.
     let sent = 0;
-    for (let allowed = 2, idle = 0; idle < 20; ) {
+    for (let allowed = 2, idle = 0; idle < 20;) {
       if (sent < allowed + call.credits) {
         call.rows(batch.slice());
         sent++;

@@ -30,7 +30,7 @@ export async function copyInSteps(
   });
   try {
     await admit();
-    for (let pages = steps.first; ; ) {
+    for (let pages = steps.first; ;) {
       while (!isOver && Atomics.load(progress, COPIED_PAGES) <= pages)
         await sleep(systemClock, POLL_MS);
       const totalPages = isOver ? await copying : Atomics.load(progress, TOTAL_PAGES);

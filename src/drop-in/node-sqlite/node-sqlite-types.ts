@@ -7,8 +7,7 @@ export type SQLRow = Record<string, SQLOutputValue>;
 
 /** Values for the parameters without a name. An object for the named ones may come first. */
 export type SQLParameters =
-  | SQLInputValue[]
-  | [named: Readonly<Record<string, SQLInputValue>>, ...anonymous: SQLInputValue[]];
+  SQLInputValue[] | [named: Readonly<Record<string, SQLInputValue>>, ...anonymous: SQLInputValue[]];
 
 /** How a statement takes parameters and returns rows. A database's options are the defaults of its statements. */
 export interface StatementOptions {

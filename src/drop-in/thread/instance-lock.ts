@@ -75,7 +75,7 @@ async function ancestorsToken(
   const [own, ...ancestors] = request.lineage;
   // A parent may have given its child an environment without the lineage.
   const parent = processName(process.ppid);
-  for (let reported: string | undefined; ; ) {
+  for (let reported: string | undefined; ;) {
     await sleep(locks.database.context.deadlines.clock, LOOK_MS, signal);
     const held = await locks.holderOf(request.name).catch((error: unknown) => {
       if (!isTransient(error)) throw error;

@@ -84,7 +84,7 @@ export class Standby {
 
 /** Resolves once `confirm` says that the instance is not active, or has failed for too long. */
 export async function reasonToExit(clock: Clock, confirm: () => Promise<boolean>): Promise<string> {
-  for (let failingSince: number | undefined; ; ) {
+  for (let failingSince: number | undefined; ;) {
     await sleep(clock, CHECK_MS);
     try {
       if (!(await confirm())) return REPLACED;

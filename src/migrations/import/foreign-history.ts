@@ -4,14 +4,7 @@ import { quoteIdentifier } from '../../common/sql/index.ts';
 
 /** Tools whose history can be adopted. Sequelize uses Umzug's history. */
 export type HistoryTool =
-  | 'drizzle'
-  | 'prisma'
-  | 'kysely'
-  | 'knex'
-  | 'umzug'
-  | 'golang-migrate'
-  | 'goose'
-  | 'flyway';
+  'drizzle' | 'prisma' | 'kysely' | 'knex' | 'umzug' | 'golang-migrate' | 'goose' | 'flyway';
 
 /** An applied migration, as another migration tool's history table describes it. */
 export interface ForeignMigration {

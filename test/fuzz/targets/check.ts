@@ -42,7 +42,7 @@ export function inPieces(
 ): void {
   const longest =
     [bytes.length > 10_000 ? 100 : 1, 7, 64, 5000, bytes.length + 1][random.uint32() % 5] ?? 1;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const length = 1 + (random.uint32() % longest);
     // Connections use their memory again: nobody may keep what it was given.
     const piece = bytes.slice(at, at + length);

@@ -98,7 +98,7 @@ function pack(files: readonly File[]): Uint8Array {
 
 function unpack(bytes: Uint8Array): File[] {
   const files: File[] = [];
-  for (let at = 0; at + NAME_BYTES + 4 <= bytes.length; ) {
+  for (let at = 0; at + NAME_BYTES + 4 <= bytes.length;) {
     const name = fromUtf8(bytes.subarray(at, at + NAME_BYTES)).split('\0')[0];
     const view = new DataView(bytes.buffer, bytes.byteOffset + at + NAME_BYTES, 4);
     const start = at + NAME_BYTES + 4;

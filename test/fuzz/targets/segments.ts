@@ -58,7 +58,7 @@ function scanned<T>(scan: () => T): T | undefined {
 
 function countOf(bytes: Uint8Array): number {
   let count = 0;
-  for (let at = 8; at < bytes.length; ) {
+  for (let at = 8; at < bytes.length;) {
     const found = readBatch(bytes, at);
     if (found.kind !== 'batch') break;
     count += found.entries.length;
@@ -95,7 +95,7 @@ export function ownSegment(batches: number): Uint8Array {
 /** Makes the checksums of one batch after another right again, as far as they can be followed. */
 export function repairBatches(bytes: Uint8Array): void {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  for (let at = 8; at + 32 <= bytes.length; ) {
+  for (let at = 8; at + 32 <= bytes.length;) {
     const count = view.getUint32(at + 8, true);
     const data = at + 16 + 16 * count;
     if (count === 0 || count > 1000 || data > bytes.length) return;

@@ -29,9 +29,9 @@ export class Workload {
   async fill(tenant: Tenant, bytes: number): Promise<void> {
     await tenant.commit(Array.from({ length: ARTICLES }, (_, i) => this.#putArticle(i + 1)));
     const lengths = [...EXTREME_LENGTHS];
-    for (let total = 0; total < bytes; ) {
+    for (let total = 0; total < bytes;) {
       const batch: Statement[] = [];
-      for (const end = Math.min(bytes, total + BATCH_BYTES); total < end; ) {
+      for (const end = Math.min(bytes, total + BATCH_BYTES); total < end;) {
         const length = lengths.shift() ?? drawLength(this.#random);
         batch.push(this.#putDocument(tenant, ++tenant.lastDocument, length));
         total += length;

@@ -48,11 +48,7 @@ const NEXT_STATES: Readonly<Record<LivenessState, readonly LivenessState[]>> = {
 
 /** What the owner must do, in order. The name of a timer starts it. `check` and `keep-alive` replace each other. */
 export type LivenessEffect =
-  | LivenessTimer
-  | 'probe'
-  | 'report-silence'
-  | 'report-stall'
-  | 'give-up';
+  LivenessTimer | 'probe' | 'report-silence' | 'report-stall' | 'give-up';
 export type Effects = readonly LivenessEffect[];
 const NOTHING: Effects = [];
 

@@ -28,7 +28,7 @@ function beyondAscii(bytes: Uint8Array, start: number, end: number): string | un
   if (end - start > BEYOND_ASCII_BYTES) return undefined;
   const decoded = CODES[BEYOND_ASCII_BYTES];
   let count = 0;
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     let code = bytes[at++];
     if (code > 127) {
       const hasTwoBytes = code < 0xe0;

@@ -31,7 +31,7 @@ export function openTemporaryFile(
     read: (offset, target) => attempt('read', () => files.read(descriptor, offset, target)),
     write: (offset, bytes) =>
       attempt('write', () => {
-        for (let at = 0; at < bytes.length; ) {
+        for (let at = 0; at < bytes.length;) {
           at += files.write(descriptor, offset + at, bytes.subarray(at));
         }
       }),

@@ -128,7 +128,7 @@ function units(
   size: number,
 ): [offset: number, unit: Uint8Array][] {
   const parts: [number, Uint8Array][] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = at + size - ((offset + at) % size);
     parts.push([offset + at, bytes.subarray(at, end)]);
     at = end;

@@ -29,7 +29,7 @@ export function toDifferences(batch: readonly unknown[]): unknown[] {
 export function fromDifferences(sent: readonly unknown[]): unknown[] {
   const batch: unknown[] = [];
   let previous: unknown[] = [];
-  for (let at = 0; at < sent.length; ) {
+  for (let at = 0; at < sent.length;) {
     const item = sent[at++];
     if (typeof item === 'number') {
       previous = previous.slice();

@@ -70,7 +70,7 @@ export class RaftDecoder {
     if (tooLong !== undefined)
       throw new DecodeError(`a log entry of ${tooLong.dataBytes} bytes exceeds the size limit`);
     this.arriving = message;
-    for (let end = 0; end < headers.length; ) {
+    for (let end = 0; end < headers.length;) {
       const first = end;
       let bytes = 0;
       do bytes += headers[end++].dataBytes;
@@ -90,7 +90,7 @@ export class RaftDecoder {
   }
 
   *#snapshot(dataLength: number): FieldParser {
-    for (let left = dataLength; left > 0; ) {
+    for (let left = dataLength; left > 0;) {
       const piece = yield Math.min(left, PIECE_BYTES);
       left -= piece.length;
       this.#events.payload(piece, left === 0);

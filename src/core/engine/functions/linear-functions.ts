@@ -199,7 +199,7 @@ function charactersBetween(bytes: Uint8Array, start: number, end: number): numbe
  */
 function charactersOf(bytes: Uint8Array): readonly ReadonlySet<number>[] {
   const sets = Array.from({ length: CHARACTER_BYTES_MAX + 1 }, () => new Set<number>());
-  for (let at = 0; at < bytes.length && bytes[at] !== 0; ) {
+  for (let at = 0; at < bytes.length && bytes[at] !== 0;) {
     const start = at++;
     if (bytes[start] >= 0xc0) while (at < bytes.length && isContinuation(bytes[at])) at++;
     sets[at - start]?.add(codeOf(bytes, start, at));

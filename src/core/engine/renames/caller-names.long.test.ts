@@ -209,7 +209,7 @@ describe('a caller of an unknown release', () => {
     const { either } = renamed(USER, COLUMN);
     const script = utf8(`begin; insert into user (full_name) values ('Bob'); -- é
       insert into user (name) values ('Cy'); update user set full_name = full_name || '!'; commit`);
-    for (let at = 0; at < script.length; ) {
+    for (let at = 0; at < script.length;) {
       const statement = either.prepareAt(script, at);
       statement?.step();
       statement?.release();

@@ -78,7 +78,7 @@ export class RowBuffer {
 
   /** Yields the changes in the order in which they were added. */
   *changes(): Generator<BufferedChange, void, undefined> {
-    for (let offset = 0; offset < this.#size; ) {
+    for (let offset = 0; offset < this.#size;) {
       const { changes, bytes } = this.#readSome(offset, RowBuffer.#window);
       yield* changes;
       offset += bytes;

@@ -137,7 +137,7 @@ function isAt(landmark: CommittedPosition, entry: Entry | undefined): boolean {
 
 function chainsOf(bytes: Uint8Array): Chain[] {
   const batches: Chain[] = [];
-  for (let offset = SEGMENT_HEADER_BYTES; offset < bytes.length; ) {
+  for (let offset = SEGMENT_HEADER_BYTES; offset < bytes.length;) {
     const found = readBatch(bytes, offset);
     if ('end' in found) {
       const length = new ByteReader(bytes, offset + COUNT_OFFSET).u32();

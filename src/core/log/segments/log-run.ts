@@ -62,7 +62,7 @@ export function encodeRun(run: LogRun): Uint8Array<ArrayBuffer> {
 /** Decodes the groups of entries in a backup's log file, without copying. Throws DecodeError at damaged bytes. */
 export function* readRuns(bytes: Uint8Array): Generator<LogRun> {
   let since: number | undefined;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const reader = new ByteReader(bytes, at);
     const { first, previousTerm, time } = HEADER.read(reader);
     const found = readBatch(bytes, reader.offset);

@@ -87,7 +87,7 @@ export async function readSegmentFrom(
 ): Promise<readonly Entry[] | undefined> {
   const bytes = await readRest(disk, segment, offset);
   const entries: Entry[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const found = readBatch(bytes, at);
     if (found.kind !== 'batch') return undefined;
     if (found.mark !== 0 && found.mark !== groupMark(offset + at)) return undefined;
@@ -196,7 +196,7 @@ function checkIsLast(
   ours: boolean,
   affected: string,
 ): void {
-  for (let at = Math.max(location.offset, SEGMENT_HEADER_BYTES); at < bytes.length; ) {
+  for (let at = Math.max(location.offset, SEGMENT_HEADER_BYTES); at < bytes.length;) {
     const found = readBatch(bytes, at);
     const proves = found.kind === 'batch' && (!ours || found.mark === groupMark(at));
     if (proves && at !== SEGMENT_HEADER_BYTES) {

@@ -361,7 +361,7 @@ export class PageFile {
     try {
       await this.#shorten(file);
       let run = this.#places.freeRun(from, MOVED_PAGES);
-      for (let erased = 0; run !== undefined && erased < ERASED_PLACES; ) {
+      for (let erased = 0; run !== undefined && erased < ERASED_PLACES;) {
         await file.write(run.first * PAGE_SIZE_BYTES, [
           new Uint8Array(run.length * PAGE_SIZE_BYTES),
         ]);

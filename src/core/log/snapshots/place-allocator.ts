@@ -62,7 +62,7 @@ export class PlaceAllocator {
   takeRuns(count: number): PlaceRange[] {
     const { end } = this;
     const runs: PlaceRange[] = [];
-    for (let wanted = count; wanted > 0; ) {
+    for (let wanted = count; wanted > 0;) {
       const free = this.#taken.indexOf(0, this.#at);
       const isInside = free >= 0 && free < end;
       const first = isInside ? free : Math.max(end, this.#at);

@@ -137,7 +137,7 @@ async function* lz4Chunks(file: DiskFile, take: TakeMemory, sizeBytes: number): 
   const readAhead = (from: number): Promise<number> =>
     prefetch(file.read(from, coming.subarray(0, readBytes)));
   let reading = readAhead(0);
-  for (let offset = 0; ; ) {
+  for (let offset = 0; ;) {
     const count = await reading;
     [current, coming] = [coming, current];
     reading = readAhead(offset + count);
@@ -171,7 +171,7 @@ async function* lz4Chunks(file: DiskFile, take: TakeMemory, sizeBytes: number): 
 }
 
 async function* rawChunks(file: DiskFile, take: TakeMemory, sizeBytes: number): Chunks {
-  for (let offset = 0; offset < sizeBytes; ) {
+  for (let offset = 0; offset < sizeBytes;) {
     const buffer = take(Math.min(READ_BYTES_MAX, sizeBytes - offset));
     const count = await file.read(offset, buffer);
     if (count === 0)

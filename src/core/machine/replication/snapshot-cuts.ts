@@ -130,7 +130,7 @@ export class SnapshotCuts {
     stored: Iterator<StoredPages>,
   ): void {
     const { arena } = this.#state;
-    for (let count = 0; count < RECORDED_PAGES_PER_STEP; ) {
+    for (let count = 0; count < RECORDED_PAGES_PER_STEP;) {
       const { value: pages } = stored.next();
       if (pages === undefined) {
         this.#isRecordingCheckpoint = false;
@@ -173,7 +173,7 @@ function* batchesOf(parts: readonly Part[], isForFile: boolean): Batches {
     const since = storedGeneration ?? -1;
     const lacking = isForFile ? changedSince(store.memory, version, since) : undefined;
     const count = lacking?.length ?? version.pages;
-    for (let at = 0; at < count; ) {
+    for (let at = 0; at < count;) {
       if (batch.left === 0) batch = new PageBatch(yield batch.changes);
       const end = Math.min(count, at + batch.left);
       const numbers =

@@ -175,7 +175,7 @@ function runToEnd(
 ): Pick<StepResult, 'result' | 'rows'> {
   const rows: Uint8Array[] = [];
   let bytes = 0;
-  for (const run = new StatementRun(statement, step.format, step.rows); !run.done; ) {
+  for (const run = new StatementRun(statement, step.format, step.rows); !run.done;) {
     const batch = run.advance();
     if (batch === undefined) continue;
     bytes += batch.length;

@@ -323,7 +323,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
     const receiver = this.#receiver;
     if (receiver === undefined || this.#closed) return;
     // The data is copied, because the connection reuses its buffer.
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       this.#chunk ??= new Uint8Array(CHUNK_BYTES);
       const chunk = this.#chunk;
       const piece = bytes.subarray(at, at + chunk.length - this.#chunkBytes);

@@ -37,7 +37,7 @@ async function write(value: number, on = 1n): Promise<number> {
 }
 
 async function writeFor(ms: number): Promise<void> {
-  for (const end = cluster.scheduler.now() + ms; cluster.scheduler.now() < end; ) {
+  for (const end = cluster.scheduler.now() + ms; cluster.scheduler.now() < end;) {
     await write(0);
     await cluster.run(50);
   }

@@ -15,8 +15,7 @@ const EPOCHS = 4;
 
 /** Outcome of a write after this node lost leadership. 'undecided' = its entry was appended and may still commit. */
 export type OutcomeAfterLoss =
-  | WriteOutcome
-  | { readonly state: 'undecided'; readonly query: OutcomeQuery };
+  WriteOutcome | { readonly state: 'undecided'; readonly query: OutcomeQuery };
 
 /** Whether the data that an answer is based on is committed, still pending, lost, or of unknown outcome. */
 export type CommitState = { readonly state: 'pending' } | OutcomeAfterLoss;

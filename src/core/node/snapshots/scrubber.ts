@@ -152,7 +152,7 @@ export class Scrubber {
       if (job.held.length > 0)
         return 'is waiting for queries and transactions that began before the deletion';
     }
-    for (let from: number | undefined = 1; from !== undefined; ) {
+    for (let from: number | undefined = 1; from !== undefined;) {
       const next: number = from;
       from = await this.#checkpointer.exclusively(() => pages.erase(next));
     }

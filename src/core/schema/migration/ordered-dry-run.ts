@@ -284,7 +284,7 @@ class OrderedDryRun {
     const longest = { ms: lateMs, pages: 0 };
     const started = this.#clock.now();
     try {
-      for (let over = false; !over; ) {
+      for (let over = false; !over;) {
         const begun = this.#clock.now();
         const done = this.#within(limitMs, () => this.#step(entry, step, result, watch));
         longest.ms = Math.max(longest.ms, this.#clock.now() - begun);

@@ -32,7 +32,7 @@ export function affectedNames(
   }
   const triggers = objects.filter(({ type }) => type === 'trigger');
   const keys = cascades ? foreignKeys : [];
-  for (let size = 0; size < reached.size; ) {
+  for (let size = 0; size < reached.size;) {
     size = reached.size;
     for (const { child, parent } of keys) if (reached.has(parent)) reached.add(child);
     for (const trigger of triggers) {

@@ -126,7 +126,7 @@ function involvedIn(
   const used = objects.filter(({ type, name }) => {
     return type === 'view' || (type === 'trigger' && sources.has(name));
   });
-  for (let size = 0; size < words.size; ) {
+  for (let size = 0; size < words.size;) {
     size = words.size;
     for (const each of used.filter(({ name }) => words.has(name))) {
       for (const word of each.words) words.add(word);
