@@ -8,14 +8,14 @@
 # Pass --cert and --key instead to admit only those who have the certificate.
 #
 # An application that contains its node needs no image of ours: it installs the package as any other.
-FROM node:24-slim AS build
+FROM node:26-slim AS build
 WORKDIR /quorate
 COPY . .
 RUN npm ci --ignore-scripts \
  && npm pack \
  && npm install --global --omit=dev --prefix /installed ./quorate-*.tgz
 
-FROM node:24-slim
+FROM node:26-slim
 COPY --from=build /installed /usr/local
 # The user "node" comes with the image.
 RUN mkdir /data /backups && chown node:node /data /backups

@@ -24,7 +24,7 @@ jobs:
     runs-on: ubuntu-latest
     # The interoperability tests need Debian's versions of dqlite and Go.
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       # The process tests create network and mount namespaces.
       options: --init --cap-add NET_ADMIN --cap-add SYS_ADMIN --security-opt apparmor=unconfined
     timeout-minutes: ${{ inputs.release && 240 || 90 }}
@@ -68,7 +68,7 @@ jobs:
       - run: .ci/step tour
 
   other-systems:
-    name: Node 24, ${{ matrix.system }}
+    name: Node 26, ${{ matrix.system }}
     runs-on: ${{ matrix.system }}
     timeout-minutes: 30
     strategy:
@@ -79,7 +79,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
           cache: npm
       - run: .ci/step modules
       - run: .ci/step build

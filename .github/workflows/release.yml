@@ -23,7 +23,7 @@ jobs:
       - uses: actions/checkout@v6
       - uses: actions/setup-node@v6
         with:
-          node-version: 24
+          node-version: 26
       - run: node scripts/check/release-check.js "$GITHUB_REF_NAME"
       - run: sudo .ci/install tools
       - run: .ci/step modules

@@ -32,7 +32,7 @@ const { values } = parseArgs({
 const chosen = values.rows.split(',').flatMap(rowsNamed);
 const sizes = SIZES.filter((size) => size === (values.size ?? size));
 if (sizes.length === 0) throw new Error('--size must be small or large');
-if (!isBuiltin('node:sqlite')) throw new Error('this benchmark needs node:sqlite: use Node 24');
+if (!isBuiltin('node:sqlite')) throw new Error('this benchmark needs node:sqlite: use Node 26');
 const builds = values.release === undefined ? [OWN_BUILD] : [OWN_BUILD, buildOf(values.release)];
 
 function rowsNamed(name: string): string[] {

@@ -76,13 +76,13 @@ interface BankReport {
 }
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
-const NODE_24 = [join(checkout, '.ci/node'), '24', 'node'];
+const NODE_26 = [join(checkout, '.ci/node'), '26', 'node'];
 const root = directoryForFile('all-or-nothing');
 const postgresData = directoryForFile('postgres');
 
 async function installationProblem(): Promise<string | undefined> {
   const installed = await Promise.all([
-    runCommand([...NODE_24, '--version'], INSTALLING),
+    runCommand([...NODE_26, '--version'], INSTALLING),
     installPackages(root, ['--ignore-scripts', '--legacy-peer-deps', ...PACKAGES]),
   ]);
   return installed.find(({ code }) => code !== 0)?.output.trim();
@@ -126,7 +126,7 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
 
   test.for(Object.entries(ORMS))('%s', async ([orm, faults]) => {
     if (orm === 'prisma') await generatePrismaClients();
-    const command = [...NODE_24, 'main.mjs', orm, postgres.url, node.address];
+    const command = [...NODE_26, 'main.mjs', orm, postgres.url, node.address];
     const { code, stderr } = await new Program(command, { cwd: root }).finish(240_000);
     expect(code, stderr).toBe(0);
     const report = JSON.parse(readFileSync(join(root, `${orm}.json`), 'utf8'));
@@ -147,7 +147,7 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
 
   test.for([...SET_UPS, 'mikroorm'])('%s cannot write for a lock that is lost', async (orm) => {
     if (orm === 'prisma') await generatePrismaClients();
-    const command = [...NODE_24, 'lost-lock.mjs', orm, node.address];
+    const command = [...NODE_26, 'lost-lock.mjs', orm, node.address];
     const { code, stderr } = await new Program(command, { cwd: root }).finish(240_000);
     expect(code, stderr).toBe(0);
   });
@@ -187,7 +187,7 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
       const requests = drawRequests(seed);
       const args = [orm, postgres.url, `bank-${orm}-${seed}`, JSON.stringify(requests)];
       const kills: Promise<void>[] = [];
-      const bank: Program = new Program([...NODE_24, 'bank.mjs', ...args], {
+      const bank: Program = new Program([...NODE_26, 'bank.mjs', ...args], {
         cwd: root,
         env: { QUORATE_SERVERS: servers },
         onOutput(text) {

@@ -33,7 +33,7 @@ const FILES = {
   'drizzle.config.ts': blocks(MIGRATIONS, 'ts')[0],
   'auth.ts': blocks(`${PAGE}#better-auth`, 'js')[0],
 };
-const NODE_24 = [fileURLToPath(new URL('../../.ci/node', import.meta.url)), '24'];
+const NODE_26 = [fileURLToPath(new URL('../../.ci/node', import.meta.url)), '26'];
 
 const project = new DropInProject();
 const { root } = project;
@@ -45,7 +45,7 @@ const installed = await installPackages(root, ['--ignore-scripts', ...packages, 
 
 async function run(commands: string): Promise<string> {
   const options = { cwd: root, env: { NODE_ENV: undefined } };
-  const program = new Program([...NODE_24, 'bash', '-ec', commands], options);
+  const program = new Program([...NODE_26, 'bash', '-ec', commands], options);
   expect((await program.finish(140_000)).code, program.output).toBe(0);
   return program.stdout;
 }

@@ -57,7 +57,7 @@ test
     expect(installed).toMatchObject({ code: 0 });
     const program = [
       join(checkout, '.ci/node'),
-      '24',
+      '26',
       'node',
       '--no-warnings',
       join(root, 'compare.mjs'),
@@ -87,7 +87,7 @@ test
 test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
   "TypeORM's generated and hand-written files run as they are, and end as on plain SQLite",
   async () => {
-    const node = [join(checkout, '.ci/node'), '24', 'node', '--no-warnings'];
+    const node = [join(checkout, '.ci/node'), '26', 'node', '--no-warnings'];
     const program = join(root, 'typeorm-folders.mjs');
     const { code, output } = await runCommand(
       [...node, program, `127.0.0.1:${await freePort()}`, join(checkout, 'bin/quorate.js')],
@@ -102,7 +102,7 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
 test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
   "the manual's schemas survive a rebuild by TypeORM and by drizzle-kit",
   async () => {
-    const node = [join(checkout, '.ci/node'), '24', 'node', '--no-warnings'];
+    const node = [join(checkout, '.ci/node'), '26', 'node', '--no-warnings'];
     const program = [join(root, 'recipes.mjs'), join(checkout, 'docs')];
     const { code, output } = await runCommand([...node, ...program], INSTALLING);
     expect(code, output).toBe(0);

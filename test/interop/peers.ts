@@ -44,7 +44,7 @@ export async function buildPeers(): Promise<Peers | string> {
   const cNode = join(directory, 'c-node');
   const missing = await buildCNode(cNode);
   if (missing !== undefined) return missing;
-  const go = ['/usr/lib/go/bin/go', '/usr/local/go/bin/go'].find((path) => existsSync(path));
+  const go = ['/usr/local/go/bin/go', '/usr/lib/go/bin/go'].find((path) => existsSync(path));
   if (go === undefined || !existsSync(GO_LIBRARIES)) return 'no Go or no go-dqlite sources';
   const env = {
     GO111MODULE: 'off',

@@ -12,7 +12,7 @@ import { interoperabilityRequired } from './peers.ts';
 
 /* Prisma 8 opens SQLite through node:sqlite, which quorate/register replaces. The oracle is the same program on a file. */
 
-const NODE_24 = [fileURLToPath(new URL('../../.ci/node', import.meta.url)), '24', 'node'];
+const NODE_26 = [fileURLToPath(new URL('../../.ci/node', import.meta.url)), '26', 'node'];
 const project = new DropInProject();
 const { root } = project;
 const installed = await installPackages(root, [
@@ -39,7 +39,7 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
       DO_NOT_TRACK: '1',
     };
     const run = async (...args: string[]): Promise<string> => {
-      const { code, stdout, stderr } = await new Program([...NODE_24, ...args], {
+      const { code, stdout, stderr } = await new Program([...NODE_26, ...args], {
         cwd: root,
         env,
       }).finish(140_000);

@@ -31,7 +31,7 @@ const FILES = {
   'seed.ts': blocks(`${PAGE}#seed-the-database`, 'ts')[0],
 };
 const APP = 'NODE_ENV=development npx tsx app.ts';
-const NODE_24 = [fileURLToPath(new URL('../../.ci/node', import.meta.url)), '24'];
+const NODE_26 = [fileURLToPath(new URL('../../.ci/node', import.meta.url)), '26'];
 
 const project = new DropInProject();
 const { root } = project;
@@ -50,7 +50,7 @@ function start(commands: string): Program {
     NODE_ENV: undefined,
     BROWSER: 'none',
   };
-  return new Program([...NODE_24, 'bash', '-ec', commands], { cwd: root, env });
+  return new Program([...NODE_26, 'bash', '-ec', commands], { cwd: root, env });
 }
 
 async function run(commands: string): Promise<string> {

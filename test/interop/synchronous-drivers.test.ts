@@ -85,7 +85,7 @@ describe.skipIf(missing !== undefined)(
     });
 
     const run = (args: readonly string[], variables = env) =>
-      new Program([...nodeOf(24), ...args], { cwd: project.root, env: variables })
+      new Program([...nodeOf(26), ...args], { cwd: project.root, env: variables })
         .finish(280_000)
         .then(quiet);
 

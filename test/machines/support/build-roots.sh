@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # build-roots.sh image|guest DIRECTORY: makes a Debian root file system for the labs, as root. `image` stands in for
-# node:24-slim, and `guest` has a kernel, systemd and Docker. What the directory already has is kept.
+# node:26-slim, and `guest` has a kernel, systemd and Docker. What the directory already has is kept.
 set -euo pipefail
 kind=$1
 cd "$2"

@@ -1,4 +1,4 @@
-// Builds the Dockerfile without a daemon or a registry, on a Debian root that stands in for node:24-slim.
+// Builds the Dockerfile without a daemon or a registry, on a Debian root that stands in for node:26-slim.
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { CHECKOUT } from './manual.ts';
 /** Keeps the root file systems and the latest image between runs. */
 export const CACHE = join(tmpdir(), 'quorate-labs');
 const BUILD_ROOTS = fileURLToPath(new URL('build-roots.sh', import.meta.url));
-const BASE = 'docker.io/library/node:24-slim';
+const BASE = 'docker.io/library/node:26-slim';
 const SOURCES = ['Dockerfile', 'package.json', 'package-lock.json', 'bin', 'scripts/build', 'src'];
 
 export interface Image {
