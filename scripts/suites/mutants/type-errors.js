@@ -1,5 +1,6 @@
 // Finds the mutants that do not compile. Such a mutant could fail a test because it is nonsense, not because of its bug.
 import { join, resolve } from 'node:path';
+import { createFileSystemLayer } from 'typescript/fs';
 import { API } from 'typescript/sync';
 import { editsOf, mutated } from './catalogue.js';
 
@@ -24,27 +25,26 @@ function groupsOf(mutants, source) {
 /** The type checker, which sees the patched files in memory and parses all others only once. */
 class Checker {
   #source;
-  #configuration;
   #api;
-  /** @type {Map<string, string>} */
-  #patched = new Map();
+  #unpatched;
 
   constructor(root) {
     this.#source = join(root, 'src');
-    this.#configuration = join(root, 'tsconfig.build.json');
-    const readFile = (file) => this.#patched.get(resolve(file));
-    this.#api = new API({ cwd: root, fs: { readFile } });
+    this.#api = new API({ cwd: root });
+    this.#unpatched = this.#api.createSnapshot({
+      openProjects: [join(root, 'tsconfig.build.json')],
+    });
   }
 
   /** Returns the errors with these mutants applied: of the files that they change, or of all files. */
   errorsWith(mutants, isWhole) {
-    const before = [...this.#patched.keys()];
     const texts = [...mutated(mutants, this.#source)];
-    this.#patched = new Map(texts.map(([file, text]) => [join(this.#source, file), text]));
-    const files = [...this.#patched.keys()];
-    const snapshot = this.#api.updateSnapshot({
-      openProjects: [this.#configuration],
-      fileChanges: { changed: [...before, ...files] },
+    const patched = texts.map(([file, text]) => [join(this.#source, file), text]);
+    const files = patched.map(([file]) => file);
+    const snapshot = this.#unpatched.update({
+      fileSystem: createFileSystemLayer(patched),
+      fileNotifications: { changed: files },
+      ensurePrograms: true,
     });
     const [{ program }] = snapshot.getProjects();
     const errors = (isWhole ? [undefined] : files).flatMap((file) => [
