@@ -24,6 +24,12 @@ async function connected<T>(run: (connection: DatabaseConnection) => Promise<T>)
   return run(connection).finally(() => connection.close());
 }
 
+const ADD_COUNT = 'insert into note (way) values (changes())';
+
+async function countChanges(on: DatabaseConnection, before = 'select 1', after = 'select 1') {
+  for (const sql of [before, ADD, ADD_COUNT, after]) await on.execute(sql);
+}
+
 /** Each way leaves the row 'late', or the table `made`. */
 const WAYS: Record<string, () => Promise<unknown>> = {
   execute: () => add(db),
@@ -130,6 +136,19 @@ test.each<[string, () => Promise<unknown>]>([
   [
     'the counters of a connection',
     () => connected((on) => add(on).then(() => on.query('select changes(), last_insert_rowid()'))),
+  ],
+  ['changes() in a write on a connection', () => connected(countChanges)],
+  [
+    'changes() in a write in a transaction',
+    () => connected((on) => countChanges(on, 'begin', 'commit')),
+  ],
+  [
+    'changes() in a script on a connection',
+    () => connected((on) => add(on).then(() => on.executeMultiple(ADD_COUNT))),
+  ],
+  [
+    'changes() after a transaction',
+    () => connected((on) => on.transaction(add).then(() => on.query('select changes()'))),
   ],
 ])('%s is the same inside a lock', async (_name, call) => {
   const seen = async () => {

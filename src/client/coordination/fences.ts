@@ -7,7 +7,7 @@ import type { RowsHandler, RunRequest, RunResponse, StatementText } from '../lin
 import { countersOf } from '../links/statement-context.ts';
 import { changesData, textsOf } from '../links/statement-effects.ts';
 import { withoutParameters } from '../rows/values.ts';
-import { hasLostLock, isMissingInternalTable } from './internal-tables.ts';
+import { isMissingInternalTable } from './internal-tables.ts';
 
 /*
  * Fences the writes that a lock's callback makes, whichever handle or ORM makes them: each commits only together with a
@@ -34,8 +34,6 @@ export interface Fence {
   refusal(): QuorateError;
 }
 
-const BEGIN = withoutParameters('begin immediate');
-const ROLLBACK = withoutParameters('rollback');
 const NONE: readonly Fence[] = [];
 const enclosing = sharedValue('lock-fences', () => new AsyncLocalStorage<readonly Fence[]>());
 
@@ -60,13 +58,18 @@ export function needsFences(run: RunRequest): boolean {
   return run.write && run.kind !== 'schema' && textsOf(run).some(changes);
 }
 
-/** Returns a statement that fails unless the lock is held. It has no parameters, so that a script can begin with it. */
+/**
+ * Returns a query without rows that fails unless the lock is held: `abs` overflows for the smallest integer. Unlike the
+ * INSERT of `Lock.fence`, it leaves `changes()` alone. It has no parameters, so that a script can begin with it.
+ */
 export function fenceStatement({ name, token }: Fence): StatementText {
-  return withoutParameters(`insert into __quorate_fence values (${quoteText(name)}, ${token})`);
+  const held = `select count(*) as held from __quorate_lock where name = ${quoteText(name)} and token = ${token}`;
+  return withoutParameters(`select 1 from (${held}) where abs(held - 9223372036854775807 - 1) < 0`);
 }
 
 function meansNotHeld(error: unknown): boolean {
-  return hasLostLock(error) || isMissingInternalTable(error);
+  const overflows = error instanceof QuorateError && error.message.includes('integer overflow');
+  return overflows || isMissingInternalTable(error);
 }
 
 /**
@@ -78,38 +81,31 @@ export async function requireReleased(fence: Fence, error: unknown): Promise<voi
   if (fence.isRunning() || !(await fence.wasReleased)) throw fence.refusal();
 }
 
-/** Where a write outside `transaction()` runs: on any connection, or on a dedicated one without or with an open transaction. */
-type Connection = 'shared' | 'dedicated' | 'in-transaction';
-
 /** Sends a request behind its fences, if it needs them, and returns the result or error of that request alone. */
 export async function sendFenced(
   run: RunRequest,
   fences: readonly Fence[],
-  connection: Connection,
+  isDedicated: boolean,
   send: (run: RunRequest) => Promise<RunResponse>,
 ): Promise<RunResponse> {
-  const isRefused = connection === 'shared' && readsMissingCounters(run.statements[0]);
+  const isRefused = !isDedicated && readsMissingCounters(run.statements[0]);
   if (fences.length === 0 || !needsFences(run) || isRefused) return await send(run);
-  const checks = fences.map(fenceStatement);
-  // A script's fences are rolled back, so that they do not count as a change that a failed script has left.
-  const isWrapped = run.kind === 'script' && connection !== 'in-transaction';
-  const before = isWrapped ? [BEGIN, ...checks, ROLLBACK] : checks;
   try {
-    const end = await send(withStatementsBefore(run, before));
-    return { ...end, results: end.results.slice(before.length) };
+    const end = await send(withStatementsBefore(run, fences.map(fenceStatement)));
+    return { ...end, results: end.results.slice(fences.length) };
   } catch (error) {
     if (!(error instanceof QuorateError) || error.statementIndex === undefined) throw error;
-    const fence = fences[checks.indexOf(before[error.statementIndex])];
-    const ownIndex = Math.max(0, error.statementIndex - before.length);
+    const fence = fences.at(error.statementIndex);
+    const ownIndex = Math.max(0, error.statementIndex - fences.length);
     if (fence === undefined || !meansNotHeld(error))
       throw atStatement(error, run.kind === 'statement' ? undefined : ownIndex);
     await requireReleased(fence, error);
     const others = fences.filter((each) => each !== fence);
-    return await sendFenced(run, others, connection, send);
+    return await sendFenced(run, others, isDedicated, send);
   }
 }
 
-/** The server refuses such a first statement. Behind a fence, it would run, and get the fence's counters. */
+/** The server refuses such a first statement. Behind a fence, it would run, with counters of zero. */
 function readsMissingCounters({ sql, parameters }: StatementText): boolean {
   return classify(sql).readsCounters() && countersOf(parameters) === undefined;
 }
@@ -118,7 +114,8 @@ function withStatementsBefore(run: RunRequest, before: readonly StatementText[])
   const { rows: ownRows, statements } = run;
   const rows = (): RowsHandler => {
     const take = must(ownRows)();
-    return (index, ...rest) => take(index - before.length, ...rest);
+    return (index, columns, values, taken) =>
+      index < before.length ? taken() : take(index - before.length, columns, values, taken);
   };
   const shifted = { ...run, rows: ownRows && rows };
   if (run.kind !== 'script')
