@@ -143,6 +143,7 @@ describe('a lent write lock', () => {
     const { world, first, second } = scene();
     world.run(`insert into t with recursive n (i) as (select 1 union all select i + 1 from n where i < 100)
       select zeroblob(900) from n`);
+    world.commit();
     first.begin();
     if (sql !== 'commit') write(first, 1);
     second.begin();

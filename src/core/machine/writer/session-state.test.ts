@@ -122,6 +122,7 @@ describe('a script', () => {
 describe('a session', () => {
   it('keeps its settings when its transaction is ended by the server', () => {
     const world = ready();
+    world.commit();
     world.run('begin immediate', [], A);
     world.run('pragma recursive_triggers = on', [], A);
     world.clock.advance(10_000);
