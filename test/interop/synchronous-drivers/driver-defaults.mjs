@@ -107,6 +107,16 @@ for (const [name, [real, ours, query, forms = FORMS]] of Object.entries(TOOLS)) 
   ok(compared > VALUES.length / 2, `${name} has refused most values`);
 }
 
+// Knex binds a Date as milliseconds, and every number sorts before the text of CURRENT_TIMESTAMP.
+for (const db of TOOLS.knex.slice(0, 2)) {
+  const tomorrow = new Date(Date.now() + 86_400_000);
+  const isPast = (now) => db.raw('SELECT ? < ? AS past', [tomorrow, now]);
+  deepStrictEqual(
+    [await isPast(db.fn.now()), await isPast(new Date())],
+    [[{ past: 1 }], [{ past: 0 }]],
+  );
+}
+
 /** A copy that looks like an ORM's rebuild must not keep DROP TABLE from cascading. */
 const ARCHIVING = [
   'CREATE TABLE team (id PRIMARY KEY)',
