@@ -192,7 +192,7 @@ it('the pods of Kubernetes form a cluster with certificates and a replica, answe
     const { baton, base_url } = await pipeline(http, 'quorate-http.default.svc', secrets, {
       requests: [],
     });
-    expect(base_url).toBe(`https://${pod}:8080/`);
+    expect(base_url).toBe(`https://${pod}:8080/app/`);
     const rest = await pipeline(http, pod, secrets, { baton, requests: [{ type: 'close' }] });
     expect(rest).toMatchObject({ results: [{ type: 'ok' }] });
   }
