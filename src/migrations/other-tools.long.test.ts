@@ -40,18 +40,67 @@ describe('comments beside markers', () => {
     },
   );
 
-  test.each([
-    ['-- Down-payments', '-- migrate:up\nselect 1;\n-- Down-payments\nselect 2;\n', '-- Payments'],
-    ['-- up() adds', '-- Up\nselect 1;\n-- rollback\n-- up() adds\nselect 2;\n', '-- undoes it'],
-  ])(
-    '%j is refused where it decides what runs, until it is reworded',
-    async (remark, sql, other) => {
-      await expect(folder({ '1_a.sql': sql })).rejects.toThrow(`whether the comment '${remark}'`);
-      const step = (await folder({ '1_a.sql': sql.replace(remark, other) })).step('1_a');
-      const expected = remark.includes('Down') ? ['select 1', 'select 2'] : ['select 1'];
-      expect(step?.step === 'sql' && step.sql.match(/select \d/g)).toEqual(expected);
+  describe.each([
+    {
+      remark: '-- Down-payments',
+      rest: '-- Down-payments\ncreate table deposit (id);\n',
+      marked: '-- Down-payments\ncreate table deposit (id);\n-- migrate:down\n',
+      ran: '',
+      tables: 'loan,deposit',
     },
-  );
+    {
+      remark: '-- up() adds',
+      rest: '-- rollback\n-- up() adds\ncreate table deposit (id);\n',
+      marked: '-- migrate:down\n-- up() adds\ncreate table deposit (id);\n',
+      ran: '-- up() adds\ncreate table deposit (id);\n',
+      tables: 'loan',
+    },
+  ])('if $remark decides what runs', ({ remark, rest, marked, ran, tables }) => {
+    const START = '-- Up\ncreate table loan (id);\n';
+    const TABLES = "select name from sqlite_schema where name in ('first', 'loan', 'deposit')";
+    const reason = new RegExp(`${remark.replace('()', '..')}.*create table deposit \\(id\\)`);
+
+    test.each([undefined, '2_a'])(
+      'a new database refuses the file until it has a marker (lenient until %s)',
+      async (lenientUntil) => {
+        const load = (text: string): Promise<Migrations> =>
+          folder({ '1_first.sql': 'create table first (id)', '2_a.sql': text }, { lenientUntil });
+        const unclear = await load(START + rest);
+        const { db, deploy, list } = newTarget();
+        expect(lintTried(unclear)).toMatchObject([{ code: 'T6', level: 'error' }]);
+        expect(await preflight(db, [unclear])).toMatchObject([{ verdict: 'refused' }]);
+        const refusal = await deploy(unclear);
+        expect(refusal).toMatch(/^MIGRATION_INVALID: 2_a is refused.*'-- migrate:down'/);
+        expect(refusal).toMatch(reason);
+        expect(await list(TABLES)).toBe('');
+        expect(await deploy(await load(START + marked))).toBe('applied');
+        expect(await list(TABLES)).toBe(`first,${tables}`);
+      },
+    );
+
+    test('a database that has applied the file goes on, with or without the marker', async () => {
+      const { db, deploy, logged } = newTarget();
+      await deploy([sqlMigration('1_a', START + ran)]);
+      const next = { '2_b.sql': 'create table b (id)' };
+      for (const [text, problem] of [
+        [rest, reason],
+        [marked, /took a comment for/],
+      ] as const) {
+        const list = await folder({ '1_a.sql': START + text, ...next });
+        expect(await deploy(list)).toBe('applied');
+        const findings = await verifySchema(db, { migrations: [list] });
+        expect(findings.filter(({ ok }) => !ok)).toMatchObject([
+          { text: expect.stringMatching(problem) },
+        ]);
+      }
+      expect(logged).toContainEqual(expect.stringMatching(reason));
+    });
+
+    test('repeatable SQL is refused, since it runs again', async () => {
+      const files = { '1_a.sql': START, 'b.repeatable.sql': START + rest };
+      await expect(folder(files)).rejects.toThrow(reason);
+    });
+  });
 
   test('a remark that decides nothing is accepted', async () => {
     const sql = '-- migrate:up\n-- Up-front costs\nselect 1;\n';

@@ -6,14 +6,14 @@ import { gooseUp } from './goose.ts';
 import { fileOptions, ignoredOptions, withoutJudgedKind } from './header.ts';
 import { refuseUnsupportedChangesets } from './liquibase.ts';
 import type { MigrationFile } from './order.ts';
-import { readText } from './text.ts';
+import { folderError, readText } from './text.ts';
 import type { FolderFormat, FolderMigration, FolderText } from './types.ts';
 import { type UpSection, withoutDownSection } from './up-and-down.ts';
 
 /** Reads a migration, with the options in its name and header. Throws MIGRATION_FOLDER. */
 export async function readMigration(
   { files, directory }: Contents,
-  { file, name, number, when, kindInName }: MigrationFile,
+  { file, name, number, when, kindInName, isRepeatable }: MigrationFile,
   format: FolderFormat,
 ): Promise<FolderMigration> {
   const read = await readText(files, `${directory}/${file}`);
@@ -21,9 +21,11 @@ export async function readMigration(
   refuseUnsupportedChangesets(read);
   const options = fileOptions(read.source, read.text, kindInName);
   const up = upSection(read, format);
+  // Repeatable SQL runs again, so it is never applied for good.
+  if (isRepeatable && up.doubt) throw folderError(read.source, `${up.doubt.text}: ${up.doubt.fix}`);
   const sql = withoutJudgedKind(up.sql);
   const misreadSql = up.misreadSql && withoutJudgedKind(up.misreadSql);
-  const ignored = ignoredOptions(read.text, sql);
+  const notices = [...ignoredOptions(read.text, sql), ...(up.doubt ? [up.doubt] : [])];
   const hasJudgedKind = withoutJudgedKind(read.text) !== read.text;
   const isUnwritten = hasJudgedKind && statementStart(sql) === sql.length;
   return {
@@ -32,7 +34,7 @@ export async function readMigration(
     options,
     sql,
     misreadSql,
-    notices: ignored.length > 0 ? ignored : undefined,
+    notices: notices.length > 0 ? notices : undefined,
     isUnwritten,
     version: number?.join('.'),
     when,

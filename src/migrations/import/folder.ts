@@ -67,7 +67,8 @@ export async function readRepeatable(contents: Contents): Promise<FolderMigratio
   const read: FolderMigration[] = [];
   for (const file of contents.texts) {
     const [, name] = REPEATABLE.exec(file) ?? [];
-    if (name !== undefined) read.push(await readMigration(contents, { name, file }, 'plain'));
+    if (name !== undefined)
+      read.push(await readMigration(contents, { name, file, isRepeatable: true }, 'plain'));
   }
   return read;
 }

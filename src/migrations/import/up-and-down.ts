@@ -1,4 +1,5 @@
-import { bareText, splitStatements, tokens } from '../../common/sql/index.ts';
+import { bareText, splitStatements, statementStart, tokens } from '../../common/sql/index.ts';
+import type { FileNotice } from '../steps.ts';
 import { isLiquibase } from './liquibase.ts';
 import { folderError } from './text.ts';
 
@@ -23,6 +24,9 @@ const TERN = /^--[\s-]*create above \/ drop below/i;
 const ATLAS_ARCHIVE = /^\s*--\s*atlas:txtar/i;
 const ARCHIVED_FILE = /^--\s*(?:migration|down)\.sql\s*--$/;
 
+/** How many characters of a statement a message quotes. */
+const QUOTED_MAX = 80;
+
 /** A comment that begins the up or down part of a file, or may do so. */
 interface Mark {
   readonly way: 'up' | 'down' | 'prose';
@@ -39,6 +43,8 @@ export interface UpSection {
   readonly sql: string;
   /** What version 0.5.0 and earlier ones ran instead, if they took a remark for a marker. */
   readonly misreadSql?: string | undefined;
+  /** Set if a remark may have been taken for a marker. `sql` is then what version 0.8.0 and earlier ones ran. */
+  readonly doubt?: FileNotice | undefined;
 }
 
 /**
@@ -52,7 +58,7 @@ export function withoutDownSection(source: string, text: string): UpSection {
   const [sql, former] = [upPart(text, marks), upPart(text, all)];
   // If the two differ only in comments, the checksum stays the one that earlier versions compute.
   return sql === former || bareText(sql) === bareText(former)
-    ? { sql: former }
+    ? { sql: former, doubt: decidingRemark(text, marks) }
     : { sql, misreadSql: former };
 }
 
@@ -77,31 +83,45 @@ function refuseAmbiguity(source: string, text: string, all: readonly Mark[]): vo
   const backs = all.filter(({ way }) => way === 'down');
   const prose = paired && backs.length === 0 ? all.find(({ way }) => way === 'prose') : undefined;
   const doubtful = prose ?? (paired ? undefined : backs.find(({ certain }) => !certain));
-  if (doubtful !== undefined && hasStatements(text.slice(doubtful.start)))
-    throw unclear(source, text, doubtful);
+  if (doubtful === undefined || !hasStatements(text.slice(doubtful.start))) return;
+  const fix =
+    "mark the two sections with '-- Up' and '-- Down', or reword the comment if the statements below it should run";
+  throw folderError(source, `${unclear(text, doubtful)}: ${fix}`);
+}
+
+/** Describes a comment such as `-- Down-payments`, if other statements run when it is taken for a remark. */
+function decidingRemark(text: string, all: readonly Mark[]): FileNotice | undefined {
   const remarks = all.filter(mayBeRemark);
-  const sqlWithout = (ignored: readonly Mark[]): string =>
-    bareText(
-      upPart(
-        text,
-        all.filter((mark) => !ignored.includes(mark)),
-      ),
-    );
-  if (remarks.length > 0 && sqlWithout(remarks) !== sqlWithout([]))
-    throw unclear(source, text, remarks.find(({ way }) => way === 'down') ?? remarks[0]);
+  if (remarks.length === 0) return undefined;
+  const markers = all.filter((mark) => !remarks.includes(mark));
+  const [asMarker, asRemark] = [all, markers].map((marks) =>
+    splitStatements(upPart(text, marks)).map((each) => each.slice(statementStart(each))),
+  );
+  const differing = Array.from({ length: Math.max(asMarker.length, asRemark.length) }).findIndex(
+    (_, i) => bareText(asMarker[i] ?? '') !== bareText(asRemark[i] ?? ''),
+  );
+  if (differing < 0) return undefined;
+  const isSkipping = asRemark.length > asMarker.length;
+  const first = (isSkipping ? asRemark : asMarker)[differing];
+  const quoted = first.replaceAll(/\s+/g, ' ').slice(0, QUOTED_MAX);
+  const way = isSkipping ? 'down' : 'up';
+  const remark = remarks.find((each) => each.way === way) ?? remarks[0];
+  return {
+    code: 'T6',
+    text: `${unclear(text, remark)}. Earlier versions of Quorate have ${isSkipping ? 'skipped' : 'run'} the statements that begin with "${quoted}"`,
+    // Without the comment, `misreadSql` could not be derived, and the file would no longer match where it is applied.
+    fix: "keep the comment, and add the line '-- migrate:down' where the down section starts, or at the end of the file if it has none",
+  };
 }
 
 function mayBeRemark({ text }: Mark): boolean {
   return EXPLAINED.test(text) && !LABEL.test(text) && onlyDirection(text) === undefined;
 }
 
-function unclear(source: string, text: string, { start, text: comment, way }: Mark): Error {
+function unclear(text: string, { start, text: comment, way }: Mark): string {
   const line = text.slice(0, start).split('\n').length;
-  const [section, effect] = way === 'up' ? ['an up', 'not run'] : ['a down', 'run'];
-  const why =
-    `it is unclear whether the comment '${comment}' in line ${line} starts ${section} migration: ` +
-    `mark the two sections with '-- Up' and '-- Down', or reword the comment if the statements below it should ${effect}`;
-  return folderError(source, why);
+  const section = way === 'up' ? 'an up' : 'a down';
+  return `it is unclear whether the comment '${comment}' in line ${line} starts ${section} migration`;
 }
 
 function upPart(text: string, all: readonly Mark[]): string {

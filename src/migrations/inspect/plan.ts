@@ -13,8 +13,8 @@ import { dryRunOf, dryRunRequest, requestDryRun } from './dry-run-request.ts';
 import { isNeeded, missingEntries } from './goal.ts';
 import { judgeOrder } from './merged-order.ts';
 import { type Precheck, runPrechecks } from './prechecks.ts';
+import { fileRefusal } from './refused-files.ts';
 import { readTables, type TablesAndPresence } from './status.ts';
-import { typeormRefusal } from './unlike-typeorm.ts';
 
 /** Default timeout of a dry run. It is long because a dry run counts rows and runs all pending migrations. */
 const TIMEOUT_MS = 600_000;
@@ -124,7 +124,7 @@ async function plansOf(
     const { refusal: misordered, migration } = await judgeOrder(database, declared, each, call);
     const answer =
       misordered ??
-      (await typeormRefusal(database, each, call)) ??
+      (await fileRefusal(database, each, call)) ??
       (await simulateRegistration(client, each, call));
     if (answer instanceof QuorateError) {
       plans.push(refusal(each, answer, migration));

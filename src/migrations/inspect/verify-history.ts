@@ -77,6 +77,9 @@ export function differences(
         '(docs/reference/earlier-builds.md#a-comment-was-taken-for-a-section)';
       return { text, command: ['rerecord', name] };
     }
+    const doubt = step?.origin?.notices?.find(({ code }) => code === 'T6');
+    if (doubt !== undefined && !row.isBaseline && declared === checksum)
+      return { text: `${file}: ${doubt.text}: ${doubt.fix}` };
     if (declared === undefined || declared === checksum) return [];
     const text = `${file} was edited after it was applied: restore it, and put the change into a new migration`;
     return { text, command: ['rerecord', name] };

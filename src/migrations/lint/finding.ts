@@ -5,7 +5,7 @@ export type LintCode =
   | `S${1 | 2 | 3 | 4 | 5}`
   | `N${1 | 2}`
   /** T1 (BEGIN or COMMIT in a migration) is no longer reported, because the leader removes these statements. */
-  | `T${1 | 2 | 3 | 4 | 5}`
+  | `T${1 | 2 | 3 | 4 | 5 | 6}`
   | `V${1 | 2 | 3 | 4}`
   | `O${1 | 2 | 3 | 4 | 5 | 6 | 7}`;
 

@@ -30,11 +30,11 @@ export function lintTried(
       if (late && told) findings.push(outOfOrder(name, highest?.name ?? ''));
       if (!late) highest = { name, number };
     }
-    if (step === undefined) continue;
-    // Users can edit neither generated SQL nor the applied files that `lenientUntil` covers.
-    if (!told || step.origin?.isMade || step.origin?.isLenient) continue;
+    if (step === undefined || !told) continue;
     for (const { code, text, fix } of step.origin?.notices ?? [])
-      findings.push(finding(code, 'warn', name, text, fix));
+      findings.push(finding(code, code === 'T6' ? 'error' : 'warn', name, text, fix));
+    // Users can edit neither generated SQL nor the applied files that `lenientUntil` covers.
+    if (step.origin?.isMade || step.origin?.isLenient) continue;
     if (step.kind === undefined) withoutStatedKind.push(step);
     if (step.step === 'sql' && isBlankText(step.sql)) findings.push(empty(name));
     const later = steps.slice(at + 1).filter((each) => each !== undefined);

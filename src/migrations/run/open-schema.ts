@@ -14,6 +14,7 @@ import {
 } from '../../common/base/index.ts';
 import { declarationOf, type ParticipantClaim } from '../../common/migration-rules/index.ts';
 import { Migrations } from '../define.ts';
+import { noticesOf } from '../inspect/refused-files.ts';
 import { asOperator } from '../operate.ts';
 import { RecordedHistory } from '../recorded.ts';
 import { SchemaClient } from '../schema-client.ts';
@@ -48,7 +49,7 @@ export function openSchema(
   const boot = `${clock.wallMs().toString(36)}-${Math.floor(random.float() * 2 ** 32).toString(36)}`;
   const migrations = [options.migrations].flat().map(defined);
   if (databases !== undefined) refuseTasks(migrations);
-  for (const list of migrations) logIgnoredOptions(list, log);
+  for (const list of migrations) logNotices(list, log);
   const access = schemaAccess(database);
   const client = new SchemaClient(access);
   // Tag all queries with the migration list right away, before the leader has accepted it. Otherwise an instance that
@@ -130,13 +131,11 @@ function untilAborted<T>(signal: AbortSignal, read: () => T): () => T | undefine
 /** The lists that have been logged. An application may open thousands of databases with the same one. */
 const logged = new WeakSet<Migrations>();
 
-function logIgnoredOptions(list: Migrations, log: Logger): void {
+function logNotices(list: Migrations, log: Logger): void {
   if (logged.has(list)) return;
   logged.add(list);
-  for (const { name } of list.program.manifest.entries) {
-    for (const { code, text, fix } of list.step(name)?.origin?.notices ?? []) {
-      if (code === 'T5') log('warn', `migration ${name}: ${text}: ${fix}`);
-    }
+  for (const { name, code, text, fix } of noticesOf(list)) {
+    if (code !== 'O7') log('warn', `migration ${name}: ${text}: ${fix}`);
   }
 }
 
