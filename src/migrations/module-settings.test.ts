@@ -51,6 +51,17 @@ test('an export that is no setting, but has the name of one, is reported and sti
   expect(await newTarget().deploy(migrations)).toBe('applied');
 });
 
+test('a database that existed before refuses a module whose checks would be ignored', async () => {
+  const first = { '1.mjs': moduleOf(TABLES) };
+  const files = { ...first, '2.mjs': moduleOf('select 1', { checks: 'select 1' }) };
+  const { deploy } = newTarget();
+  await deploy(await folder(first, { handle }));
+  expect(await deploy(await folder(files, { handle }))).toMatch(
+    /^MIGRATION_INVALID: 2 is refused: the export checks is ignored.*lenientUntil/,
+  );
+  expect(await deploy(await folder(files, { handle, lenientUntil: '2' }))).toBe('applied');
+});
+
 test("a module that exports the names of a contract's settings still loads", async () => {
   const text = moduleOf(TABLES, { after: ['active'], soakMs: 5 });
   expect(await newTarget().deploy(await folder({ '1.mjs': text }, { handle }))).toBe('applied');

@@ -235,6 +235,59 @@ test('lint and the log name ignored options, and no others', async () => {
   expect(logged.filter((line) => line.includes('ignored'))).toEqual(expected);
 });
 
+describe('a check below the first statement', () => {
+  const SHOP = {
+    '1_shop.sql': "create table shop (id, fax); insert into shop values (1, '555-0100')",
+  };
+  const CHECK = '-- quorate: checks.before=select id from shop where fax is not null\n';
+  const PRAGMA = 'PRAGMA foreign_keys=OFF;\n';
+  const DROP = 'alter table shop drop column fax;\n';
+  const release = (text: string): Promise<Migrations> =>
+    folder({ ...SHOP, '2_note.sql': 'create table note (id)', '3_no_fax.sql': text });
+
+  test('refuses the whole release in a database that existed before, until it is moved', async () => {
+    const { db, deploy, list } = newTarget();
+    await deploy(await folder(SHOP));
+    const misplaced = await release(PRAGMA + CHECK + DROP);
+    expect(await deploy(misplaced)).toMatch(
+      /^MIGRATION_INVALID: 3_no_fax is refused: the option checks.before in line 2 is ignored/,
+    );
+    expect(lintTried(misplaced)).toContainEqual(
+      expect.objectContaining({ code: 'T5', level: 'error' }),
+    );
+    expect(await preflight(db, [misplaced])).toMatchObject([{ verdict: 'refused' }]);
+    expect(await list("select name from sqlite_schema where name = 'note'")).toBe('');
+    const moved = await release(CHECK + PRAGMA + DROP);
+    expect(await deploy(moved)).toMatch(/^PRECHECK_FAILED/);
+    expect(await list('select fax from shop')).toBe('555-0100');
+    await db.execute('update shop set fax = null');
+    expect(await deploy(moved)).toBe('applied');
+  });
+
+  test('is refused in a tenant that is behind its template', async () => {
+    const migrations = await release(PRAGMA + CHECK + DROP);
+    const [template, tenant] = [newTarget(), newTarget()];
+    await tenant.deploy(await folder(SHOP));
+    const schema = { migrations, databases: `*${tenant.db.name}` };
+    const client = connect({ ...template.options, schema });
+    try {
+      await client.schema?.ready();
+      await expect(tenant.list('select fax from shop')).rejects.toThrow('3_no_fax is refused');
+    } finally {
+      await client.close();
+    }
+    expect(await tenant.list('select fax from shop')).toBe('555-0100');
+  });
+
+  test('builds a new database, which later releases open with or without the move', async () => {
+    const { deploy } = newTarget();
+    expect(await deploy(await release(PRAGMA + CHECK + DROP))).toBe('applied');
+    const files = { ...SHOP, '2_note.sql': 'create table note (id)', '4_b.sql': 'select 1' };
+    for (const text of [PRAGMA + CHECK + DROP, CHECK + PRAGMA + DROP])
+      expect(await deploy(await folder({ ...files, '3_no_fax.sql': text }))).toBe('applied');
+  });
+});
+
 test.each([
   ['create table __drizzle_migrations (id)', /What differs: table __drizzle_migrations was added$/],
   [

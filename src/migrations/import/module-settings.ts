@@ -10,6 +10,10 @@ const EXPORTS = [...SETTINGS, 'idleMs'] as const;
 
 const ONLY_IN_CONTRACTS = 'only a migration of kind contract has that setting';
 
+/** Any edit changes a module's checksum. */
+const IGNORED_FIX =
+  'correct it, or give it another name. If a database has already applied the module, load its directory with lenientUntil (--lenient-until) instead';
+
 type ModuleSettings = Pick<CodeMigrationOptions, (typeof EXPORTS)[number]>;
 
 /**
@@ -31,7 +35,7 @@ export function moduleSettings(
     else if (name === 'mayLoseRows') throw folderError(path, `the export ${form}`);
     else {
       const text = `the export ${name} is ignored, because ${form}`;
-      notices.push({ code: 'T5', text, fix: 'correct it, or give it another name' });
+      notices.push({ code: 'T5', text, fix: IGNORED_FIX });
     }
   }
   return { settings: { ...settings, kind }, notices };

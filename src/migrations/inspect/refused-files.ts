@@ -31,7 +31,7 @@ export async function fileRefusal(
   migrations: Migrations,
   call: CallOptions,
 ): Promise<QuorateError | undefined> {
-  const notices = noticesOf(migrations).filter(({ code }) => code !== 'T5');
+  const notices = noticesOf(migrations);
   if (notices.length === 0) return undefined;
   const { namespace } = migrations;
   const tables = (await database.query(TABLES, [], call)).map(({ name }) => String(name));

@@ -32,7 +32,7 @@ export function lintTried(
     }
     if (step === undefined || !told) continue;
     for (const { code, text, fix } of step.origin?.notices ?? [])
-      findings.push(finding(code, code === 'T6' ? 'error' : 'warn', name, text, fix));
+      findings.push(finding(code, code === 'O7' ? 'warn' : 'error', name, text, fix));
     // Users can edit neither generated SQL nor the applied files that `lenientUntil` covers.
     if (step.origin?.isMade || step.origin?.isLenient) continue;
     if (step.kind === undefined) withoutStatedKind.push(step);

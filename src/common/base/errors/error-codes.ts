@@ -298,8 +298,8 @@ export type KnownErrorCode =
   | 'RESERVED_TABLE'
   // No migration has this name. `quorate migrate status` lists the migrations.
   | 'MIGRATION_UNKNOWN'
-  // A statement is not allowed in a migration, a check is not a query, or a backfill is not a single statement that
-  // changes rows.
+  // A statement is not allowed in a migration, a check is not a query, a backfill is not a single statement that
+  // changes rows, or a pending file has a misplaced option or unclear sections.
   | 'MIGRATION_INVALID'
   // One of the migration's statements or batches failed, or its function threw an error. Fix the migration.
   | 'MIGRATION_FAILED'
