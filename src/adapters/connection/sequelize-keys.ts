@@ -1,50 +1,84 @@
 // Gives the instances of an INSERT the keys of their rows. Sequelize 6 counts back from the last inserted row id instead,
 // which is wrong if a row was updated or skipped, or if only some rows have brought an id.
-import { isDate } from '../../common/base/index.ts';
-import { quoteIdentifier } from '../../common/sql/index.ts';
+import { insertTarget, quoteIdentifier } from '../../common/sql/index.ts';
+import { requireIncludedKeys } from './sequelize-includes.ts';
 import { insertedInstances } from './sequelize-instances.ts';
-import type { Attribute, Instance, Query, Sequelize, Values } from './sequelize-types.ts';
+import type { Attribute, Instance, Library, Query, Sequelize, Values } from './sequelize-types.ts';
 import { withStoredIds } from './stored-ids.ts';
 
-/** The method of a connection of `quorate/sqlite3` that returns the rows of a write, and undoes it. */
+/** The method of a connection of `quorate/sqlite3` that returns the rows of a statement, and undoes it. */
 export const RUN_AND_ROLL_BACK = Symbol.for('quorate.runAndRollBack');
+
+/** What RETURNING gives for the rowid of a virtual table, which chooses it only later. */
+const NO_ROWID = -1;
+const MAY_END_TRANSACTION = `SELECT 1 FROM sqlite_schema
+  WHERE type = 'trigger' AND tbl_name = ? COLLATE NOCASE AND sql LIKE '%raise%rollback%'`;
 
 interface Connection {
   [RUN_AND_ROLL_BACK](sql: string, parameters: unknown): Promise<Values[]>;
 }
 
-export function returnStoredKeys({ dialect }: Sequelize): void {
+interface Statement {
+  readonly lastID?: number;
+}
+
+interface Insert {
+  /** Without a semicolon, so that clauses can follow. */
+  readonly sql: string;
+  readonly parameters: unknown;
+  readonly keys: readonly Attribute[];
+}
+
+export function returnStoredKeys({ dialect }: Sequelize, { Utils }: Library): void {
   dialect.Query = class Query extends dialect.Query {
+    #statement: Statement = {};
     #returned: Values[] = [];
 
     override run(sql: string, parameters?: unknown): Promise<unknown> {
       const keys = uncertainKeys(this);
       if (keys.length === 0) return super.run(sql, parameters);
-      return this.#runWithKeys(sql.replace(/;$/, ''), parameters, keys);
+      return this.#runWithKeys({ sql: sql.replace(/;$/, ''), parameters, keys });
     }
 
     override _handleQueryResponse(statement: object, ...rest: unknown[]): unknown {
+      this.#statement = statement;
       this.#returned = rest[2] as Values[];
       return super._handleQueryResponse(statement, ...rest);
     }
 
-    async #runWithKeys(insert: string, parameters: unknown, keys: Attribute[]): Promise<unknown> {
+    async #runWithKeys(insert: Insert): Promise<unknown> {
+      const { sql, parameters, keys } = insert;
       const instances = insertedInstances(this);
       const isGenerated = keys.some((key) => instances.some((each) => mayBeGenerated(key, each)));
       this.getDatabaseMethod = () => 'all';
       this.getInsertIdField = () => 'unusedID';
-      const result = await super.run(`${insert} ${returning(keys)};`, parameters);
+      const result = await super.run(`${sql} ${returning(keys)};`, parameters);
       let rows = this.#returned;
-      if (rows.length < instances.length && isGenerated) {
-        const connection = this.connection as Connection;
-        rows = await withSkippedRows(rows, keys, (clauses) =>
-          connection[RUN_AND_ROLL_BACK](`${insert} ${clauses}`, parameters),
-        );
-      }
-      const isComplete = rows.length === instances.length;
+      if (rows.length === instances.length && !this.options.updateOnDuplicate)
+        rows = withVirtualRowids(rows, keys[0], instances, this.#statement);
+      // The INSERT has taken effect, so it must not be reported as failed.
+      if (rows.length < instances.length && isGenerated)
+        rows = await withSkippedRows(this, insert, rows).catch(() => []);
+      if (rows.length !== instances.length) rows = [];
       for (const [i, instance] of instances.entries())
-        setKeys(instance, keys, isComplete ? rows[i] : undefined);
+        for (const key of keys) this.#setKey(instance, key, rows[i]?.[key.field]);
+      requireIncludedKeys(this, instances);
       return result;
+    }
+
+    /** `stored` is undefined if the instance's row is not known. */
+    #setKey({ dataValues }: Instance, { fieldName, type }: Attribute, stored: unknown): void {
+      const given = dataValues[fieldName];
+      if (stored === undefined) {
+        // Sequelize refuses to save an instance whose key is undefined, but would look for one that is null.
+        if (given === null || given instanceof Utils.SequelizeMethod)
+          dataValues[fieldName] = undefined;
+        return;
+      }
+      const parsed = this.applyParsers(String(type), stored);
+      // The application's own form of a value stays, such as a string for a BIGINT.
+      if (typeof given === 'object' || String(given) !== String(parsed))
+        dataValues[fieldName] = type._sanitize?.(parsed) ?? parsed;
     }
   };
 }
@@ -63,38 +97,60 @@ function uncertainKeys(query: Query): Attribute[] {
 }
 
 /** Whether the value may come from SQLite or from a default such as a UUID, and not from the application. */
-function mayBeGenerated(key: Attribute, { dataValues }: Instance): boolean {
-  const value = dataValues[key.fieldName];
-  return value === undefined || value === null || key.defaultValue !== undefined;
+function mayBeGenerated(key: Attribute, instance: Instance): boolean {
+  return isMissing(key, instance) || key.defaultValue !== undefined;
+}
+
+function isMissing({ fieldName }: Attribute, { dataValues }: Instance): boolean {
+  return dataValues[fieldName] === undefined || dataValues[fieldName] === null;
 }
 
 function returning(keys: readonly Attribute[]): string {
-  return `RETURNING ${keys.map(({ field }) => quoteIdentifier(field)).join(', ')}`;
+  const columns = keys.map(({ field }) => {
+    const column = quoteIdentifier(field);
+    // With `driverDefaults`, a large integer would be rounded. Without AS, the name would be spelt as in the table.
+    const isLarge = `typeof(${column}) = 'integer' AND ${column} NOT BETWEEN ${Number.MIN_SAFE_INTEGER} AND ${Number.MAX_SAFE_INTEGER}`;
+    return `iif(${isLarge}, CAST(${column} AS TEXT), ${column}) AS ${column}`;
+  });
+  return `RETURNING ${columns.join(', ')}`;
 }
 
-/** RETURNING omits the rows that were skipped. `repeat` runs the INSERT with further clauses, and rolls it back. */
+/**
+ * RETURNING omits the rows that were skipped, and does not say which. So this repeats the INSERT as an upsert that skips
+ * no duplicate, and rolls it back. Returns too few rows, or throws, if another constraint or a trigger prevents that.
+ */
 async function withSkippedRows(
+  query: Query,
+  { sql, parameters, keys }: Insert,
   stored: readonly Values[],
-  keys: readonly Attribute[],
-  repeat: (clauses: string) => Promise<Values[]>,
 ): Promise<Values[]> {
+  const connection = query.connection as Connection;
+  if (query.options.transaction) {
+    const triggers = await connection[RUN_AND_ROLL_BACK](MAY_END_TRANSACTION, [
+      insertTarget(sql)?.table,
+    ]);
+    if (triggers.length > 0) return [];
+  }
   const [{ field, autoIncrement }] = keys;
   const column = quoteIdentifier(field);
-  // The INSERT has taken effect, so it must not be reported as failed.
-  const found = await repeat(
-    `ON CONFLICT DO UPDATE SET ${column} = ${column} ${returning(keys)}`,
-  ).catch(() => []);
-  return autoIncrement ? withStoredIds(found, stored, field) : found;
+  const upsert = `${sql} ON CONFLICT DO UPDATE SET ${column} = ${column} ${returning(keys)}`;
+  const found = await connection[RUN_AND_ROLL_BACK](upsert, parameters);
+  if (autoIncrement) return withStoredIds(found, stored, field);
+  // A key that SQL computes anew is another one in the repetition.
+  const foundKeys = new Set(found.map((row) => JSON.stringify(row)));
+  return stored.every((row) => foundKeys.has(JSON.stringify(row))) ? found : [];
 }
 
-/** Without its `row`, an instance loses its generated key, so that Sequelize refuses to save it. */
-function setKeys(instance: Instance, keys: readonly Attribute[], row: Values | undefined): void {
-  for (const key of keys) {
-    const given = instance.dataValues[key.fieldName];
-    const stored = row?.[key.field];
-    // The application's own form of a value stays, such as a Date, or a string for a BIGINT.
-    const isSame = isDate(given) || (typeof given === 'string' && given === String(stored));
-    if (row === undefined ? mayBeGenerated(key, instance) : !isSame)
-      instance.dataValues[key.fieldName] = stored;
-  }
+/** Corrects the rowids that a virtual table has generated. Only those after the last given one are known. */
+function withVirtualRowids(
+  rows: Values[],
+  key: Attribute,
+  instances: readonly Instance[],
+  statement: Statement,
+): Values[] {
+  const lastGiven = instances.findLastIndex((each) => !isMissing(key, each));
+  return rows.map((row, i) => {
+    if (row[key.field] !== NO_ROWID || !isMissing(key, instances[i])) return row;
+    return i > lastGiven ? { [key.field]: Number(statement.lastID) - rows.length + i + 1 } : {};
+  });
 }

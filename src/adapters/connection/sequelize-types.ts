@@ -14,6 +14,8 @@ export interface Sequelize {
 export interface Library {
   readonly Model: { readonly prototype: Record<string, InstanceMethod> };
   readonly Utils: {
+    /** The base class of `literal(…)` and `fn(…)`. */
+    readonly SequelizeMethod: new () => object;
     /** Copies plain objects and arrays, and keeps other objects. */
     cloneDeep(values: Values): Values;
     /** Makes the record of a statement from the `dataValues` of an instance. */
@@ -47,6 +49,13 @@ export interface Transaction {
 export interface Model {
   readonly autoIncrementAttribute: string | null;
   readonly rawAttributes: Readonly<Record<string, Attribute>>;
+  readonly associations: Readonly<Record<string, Association>>;
+}
+
+export interface Association {
+  /** The attributes of its two models to which a foreign key may refer. */
+  readonly sourceKey?: string;
+  readonly targetKey?: string;
 }
 
 export interface Attribute {
@@ -56,10 +65,20 @@ export interface Attribute {
   readonly primaryKey?: boolean;
   readonly autoIncrement?: boolean;
   readonly defaultValue?: unknown;
+  /** A data type, or its SQL. `_sanitize` converts a value as an instance does, such as 1 to true. */
+  readonly type: { _sanitize?(value: unknown): unknown; toString(): string };
+}
+
+/** An entry of the option `include`. */
+export interface Include {
+  /** The name of its association. */
+  readonly as: string;
+  readonly parent: { readonly model: Model };
 }
 
 export interface Instance {
   readonly sequelize: object;
+  readonly _options: { readonly include?: readonly Include[] };
   dataValues: Values;
   _previousDataValues: Values;
   _changed: Set<string>;
@@ -70,7 +89,8 @@ export interface Query {
   readonly connection: object;
   readonly model?: Model;
   readonly instance?: Instance;
-  readonly options: {
+  /** Those of `Include` are set if the query inserts the rows of one. */
+  readonly options: Partial<Include> & {
     readonly type: string;
     readonly transaction?: Transaction | null;
     readonly completesTransaction?: boolean;
@@ -80,6 +100,8 @@ export interface Query {
     readonly quorateInstances?: readonly Instance[];
   };
   run(sql: string, parameters?: unknown): Promise<unknown>;
+  /** Converts a stored value as a SELECT does for a column of this type. */
+  applyParsers(type: string, value: unknown): unknown;
   getDatabaseMethod(): string;
   getInsertIdField(): string;
   _handleQueryResponse(statement: object, ...rest: unknown[]): unknown;

@@ -20,7 +20,7 @@ export function adaptSequelize(orm: object): void {
   requireMethods("Sequelize's Model", library.Model?.prototype, ['_initValues']);
   requireMethods("Sequelize's Utils", library.Utils, ['cloneDeep', 'mapValueFieldNames']);
   watchInstances(orm, library);
-  returnStoredKeys(orm);
+  returnStoredKeys(orm, library);
   watchFailures(orm);
   leaveHiddenRowidsUnread(orm);
 }
