@@ -7,12 +7,28 @@ import { WaitingWrites } from './waiting-writes.ts';
 
 const REMEDY =
   'inside the callback, write through tx instead of db. A timer or pool that the callback has started counts as part of it until idleMs after its end, so start shared ones outside of callbacks';
-const WENT_IDLE = `a transaction's callback made a write outside the transaction, and the transaction went idle while that write waited for it to end: ${REMEDY}`;
-const GIVEN_UP = `a transaction's callback made several writes outside the transaction, and another of them timed out or was cancelled while it waited for the transaction to end: ${REMEDY}`;
-const STRAY_WRITE =
-  "a concurrent transaction's callback cannot write outside the transaction, since that write would stay if the transaction conflicts: write through tx instead of db, or after the transaction";
-const WAITS_FOR_CALLBACK =
-  "a transaction's callback made a write outside the transaction, which waits until the transaction has ended: inside a transaction, call tx.execute instead of db.execute";
+const WENT_IDLE: Mistake = {
+  text: "a transaction's callback made a write outside the transaction, and the transaction went idle while that write waited for it to end",
+  remedy: REMEDY,
+};
+const GIVEN_UP: Mistake = {
+  text: "a transaction's callback made several writes outside the transaction, and another of them timed out or was cancelled while it waited for the transaction to end",
+  remedy: REMEDY,
+};
+const STRAY_WRITE: Mistake = {
+  text: "a concurrent transaction's callback cannot write outside the transaction, since that write would stay if the transaction conflicts",
+  remedy: 'write through tx instead of db, or after the transaction',
+};
+const WAITS_FOR_CALLBACK: Mistake = {
+  text: "a transaction's callback made a write outside the transaction, which waits until the transaction has ended",
+  remedy: 'inside a transaction, call tx.execute instead of db.execute',
+};
+
+interface Mistake {
+  readonly text: string;
+  /** Applies unless the callback has a remedy of its own. */
+  readonly remedy: string;
+}
 
 /** A transaction, as far as it blocks other writes. */
 export interface LockHolder {
@@ -40,9 +56,16 @@ interface Callback {
   expiresAt: number;
   /** Number of unanswered writes that it sent before its deferred transaction asked for the write lock. */
   earlyWrites: number;
-  /** Set once one of its held writes has failed. The others fail with this, since they would commit without that one. */
+  /** How it should write instead, if it has no `tx`. */
+  readonly remedy: string | undefined;
+  readonly failure: Failure;
+}
+
+/** Shared by the callbacks of one transaction, which has several if an ORM calls its subscribers. */
+interface Failure {
+  /** Set once one of their held writes has failed. The others fail with this, since they would commit without that one. */
   refusal: QuorateError | undefined;
-  /** Whether its transaction was rolled back with `refusal`, because it went idle. */
+  /** Whether the transaction was rolled back with `refusal`, because it went idle. */
   wentIdle: boolean;
 }
 
@@ -76,30 +99,38 @@ export class Deadlocks {
   readonly waitingWrites: WaitingWrites = new WaitingWrites();
   /** The requests that are held back, oldest first, each with the function that releases it. */
   readonly #held = new Map<Request, () => void>();
+  readonly #failures = new WeakMap<LockHolder, Failure>();
 
   /** Runs the callback of a transaction. Throws TX_DEADLOCK even if the callback has caught that error of its write. */
-  async runCallback<T>(transaction: LockHolder, clock: Clock, run: () => Promise<T>): Promise<T> {
+  async runCallback<T>(
+    transaction: LockHolder,
+    clock: Clock,
+    run: () => Promise<T>,
+    remedy?: string,
+  ): Promise<T> {
+    const failure = this.#failures.get(transaction) ?? { refusal: undefined, wentIdle: false };
+    this.#failures.set(transaction, failure);
     const callback: Callback = {
       deadlocks: this,
       transaction,
       clock,
       expiresAt: Number.POSITIVE_INFINITY,
       earlyWrites: 0,
-      refusal: undefined,
-      wentIdle: false,
+      remedy,
+      failure,
     };
     const outer = enclosing.getStore()?.filter(isLive) ?? [];
     transaction.hasRunningCallback = true;
     try {
       // A query builder that the callback returns starts only when it is awaited, so that must happen in the context.
       const result = await enclosing.run([...outer, callback], async () => await run());
-      if (callback.wentIdle) throw callback.refusal;
+      if (failure.wentIdle) throw failure.refusal;
       return result;
     } finally {
       // The other branches of a failed `Promise.all` go on, so their writes must fail too. But not for long, since a
       // shared limiter passes this context on to the tasks of other requests.
       const idleMs = Math.min(transaction.idleMs, LIMITS.transactionTotalMs);
-      const lingersMs = callback.refusal === undefined ? 0 : idleMs;
+      const lingersMs = failure.refusal === undefined ? 0 : idleMs;
       transaction.hasRunningCallback = false;
       callback.expiresAt = clock.now() + lingersMs;
       this.release();
@@ -124,7 +155,9 @@ export class Deadlocks {
     const callbacks = needsLock ? here : [];
     if (callbacks.some((each) => isLive(each) && each.transaction.refusesWrites))
       return Promise.reject(
-        new QuorateError('TX_STRAY_WRITE', STRAY_WRITE, { outcome: 'rolled-back' }),
+        new QuorateError('TX_STRAY_WRITE', describe(STRAY_WRITE, callbacks), {
+          outcome: 'rolled-back',
+        }),
       );
     const request: Request = { call, lane, writer: needsLock ? handle : undefined, callbacks };
     return this.#mustWait(request) ? this.#hold(request, send) : this.#start(request, send);
@@ -153,9 +186,9 @@ export class Deadlocks {
     const { clock, describeBlocker } = call;
     const started = withResolvers<Promise<T>>();
     if (request.callbacks.length > 0 || request.lane !== undefined)
-      call.describeBlocker = () => WAITS_FOR_CALLBACK;
+      call.describeBlocker = () => describe(WAITS_FOR_CALLBACK, request.callbacks);
     // A listener runs at once, and so before anything can release the callback's other writes.
-    const listener: EndListener = { callEnded: () => refuseOtherWrites(holderOf(request)) };
+    const listener: EndListener = { callEnded: () => refuseOtherWrites(request) };
     call.listen(listener);
     this.#held.set(request, () => {
       this.#held.delete(request);
@@ -165,7 +198,7 @@ export class Deadlocks {
     });
     const heldAt = clock.now();
     while (this.#held.has(request)) {
-      const waitMs = failIfIdle(holderOf(request), heldAt);
+      const waitMs = failIfIdle(request, heldAt);
       if (waitMs > 0) await call.sleep(waitMs, started.promise).catch(() => undefined);
       if (this.#held.has(request) && !this.#mustWait(request)) this.release();
     }
@@ -210,23 +243,35 @@ function holderOf({ callbacks, lane }: Request): Callback | undefined {
 }
 
 function refusalOf({ callbacks }: Request): QuorateError | undefined {
-  return callbacks.find((each) => isLive(each) && each.refusal !== undefined)?.refusal;
+  return callbacks.find((each) => isLive(each) && each.failure.refusal !== undefined)?.failure
+    .refusal;
 }
 
 /** Called when a held write is given up. The transaction stays open, since the callback may do without that write. */
-function refuseOtherWrites(holder: Callback | undefined): void {
-  if (holder === undefined) return;
-  holder.refusal ??= new QuorateError('TX_DEADLOCK', GIVEN_UP, { outcome: 'rolled-back' });
+function refuseOtherWrites(request: Request): void {
+  const holder = holderOf(request);
+  if (holder !== undefined) holder.failure.refusal ??= deadlock(GIVEN_UP, request);
 }
 
 /** Rolls back a transaction that has been idle for too long since `heldAt`. Returns the ms until the next check. */
-function failIfIdle(holder: Callback | undefined, heldAt: number): number {
+function failIfIdle(request: Request, heldAt: number): number {
+  const holder = holderOf(request);
   if (holder === undefined) return LIMITS.transactionIdleMs;
   const leftMs = holder.transaction.idleMsLeft(heldAt);
   // A timer cannot wait for as long as the largest `idleMs`.
   if (leftMs > 0) return Math.min(leftMs, LIMITS.transactionIdleMs);
-  holder.refusal = new QuorateError('TX_DEADLOCK', WENT_IDLE, { outcome: 'rolled-back' });
-  holder.wentIdle = true;
-  holder.transaction.callEnded(holder.refusal);
+  const { failure, transaction } = holder;
+  failure.refusal = deadlock(WENT_IDLE, request);
+  failure.wentIdle = true;
+  transaction.callEnded(failure.refusal);
   return 0;
+}
+
+function deadlock(mistake: Mistake, { callbacks }: Request): QuorateError {
+  return new QuorateError('TX_DEADLOCK', describe(mistake, callbacks), { outcome: 'rolled-back' });
+}
+
+/** The innermost callback has made the write. */
+function describe({ text, remedy }: Mistake, callbacks: readonly Callback[]): string {
+  return `${text}: ${callbacks.at(-1)?.remedy ?? remedy}`;
 }

@@ -174,6 +174,10 @@ describe.skipIf(missing !== undefined)(
       expect(await node.cluster.databases('ours-*')).toHaveLength(4);
     });
 
+    test("TypeORM's upsert gives an existing row's object a new UUID with either driver", async () => {
+      expect(await run(['typeorm-upserts.mjs'])).toMatchObject(SUCCESS);
+    });
+
     test('adapters with driverDefaults bind parameters as their drivers do', async () => {
       // Prisma's adapter brings an older driver, which would have to be compiled.
       const nested = 'node_modules/@prisma/adapter-better-sqlite3/node_modules/better-sqlite3';

@@ -135,6 +135,11 @@ export class AdapterConnection {
     return 'transaction' in this.#state;
   }
 
+  /** The client's transaction, from BEGIN until the application ends it. */
+  get transaction(): Transaction | undefined {
+    return 'transaction' in this.#state ? this.#state.transaction.handle : undefined;
+  }
+
   /** Whether the open transaction was begun without the write lock. */
   get isConcurrent(): boolean {
     return 'transaction' in this.#state && this.#state.isConcurrent;

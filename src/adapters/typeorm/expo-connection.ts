@@ -49,6 +49,10 @@ export class ExpoConnection implements ExpoDatabase {
     this.#connection = new AdapterConnection(settings);
   }
 
+  get transaction(): AdapterConnection['transaction'] {
+    return this.#connection.transaction;
+  }
+
   /** Returns a new connection, which is closed together with this one. */
   another(hooks: StatementHooks): ExpoConnection {
     return new ExpoConnection(this.#settings, this.#source, hooks);

@@ -10,7 +10,9 @@ import {
 } from './entity-keys.ts';
 import { ExpoConnection } from './expo-connection.ts';
 import { keepRelationsLoadable, type RelationSource } from './lazy-relations.ts';
+import { orderReloadedRows, type Reloader } from './reloaded-rows.ts';
 import { RollbackGuard, type TransactionControl } from './rollback-guard.ts';
+import { type Announcer, watchSubscribers } from './subscribers.ts';
 
 /** The internals of TypeORM's driver for `expo-sqlite` that are wrapped. */
 interface Driver extends ValueGenerator {
@@ -28,12 +30,13 @@ interface Managers {
   createEntityManager(runner?: QueryRunner): Manager;
 }
 
-interface Manager extends Merger {
+interface Manager extends Merger, Reloader {
   readonly queryRunner?: QueryRunner;
   transaction(...args: unknown[]): Promise<unknown>;
 }
 
-interface QueryRunner extends TransactionControl, EventSource {
+interface QueryRunner extends TransactionControl, EventSource, Announcer {
+  readonly broadcaster: EventSource['broadcaster'];
   isReleased: boolean;
   connect(): Promise<unknown>;
   release(): Promise<void>;
@@ -56,7 +59,11 @@ export function isolateTransactions<T extends { readonly driver: object }>(sourc
   const { manager, relationLoader } = source as T & Managers & RelationSource;
   requireMethods("TypeORM's DataSource", source, ['createEntityManager']);
   requireMethods("TypeORM's driver", driver, ['createQueryRunner', 'createGeneratedMap']);
-  requireMethods("TypeORM's EntityManager", manager, ['merge', 'transaction']);
+  requireMethods("TypeORM's EntityManager", manager, [
+    'createQueryBuilder',
+    'merge',
+    'transaction',
+  ]);
   requireMethods("TypeORM's RelationLoader", relationLoader, ['load']);
   driver.isIsolated = true;
   const createQueryRunner = driver.createQueryRunner.bind(driver);
@@ -87,6 +94,7 @@ function isolated(runner: QueryRunner, driver: Driver): QueryRunner {
   runners.set(runner, { guard, keys });
   const release = runner.release.bind(runner);
   let connection: ExpoConnection | undefined;
+  watchSubscribers(runner, () => connection?.transaction);
   runner.connect = async () => {
     connection ??= firstConnection(driver).another({
       admit: () => guard.check(),
@@ -117,6 +125,7 @@ function watchManagers(source: Managers): void {
 function watchManager(manager: Manager): Manager {
   if (manager.queryRunner === undefined) guardCallbacks(manager);
   else runners.get(manager.queryRunner)?.keys.watch(manager);
+  orderReloadedRows(manager);
   watchMethod(manager, 'transaction');
   return manager;
 }

@@ -91,6 +91,15 @@ export function abortCallback(transaction: Transaction<object>): void {
   if (transaction instanceof TransactionHandle) transaction.abortCallback();
 }
 
+/** Runs application code for which a transaction waits, such as an ORM's subscriber. Its writes outside it fail with `remedy`. */
+export function runCallback(
+  transaction: Transaction<object> | undefined,
+  run: () => Promise<unknown>,
+  remedy: string,
+): Promise<unknown> {
+  return transaction instanceof TransactionHandle ? transaction.runCallback(run, remedy) : run();
+}
+
 /** See `TransactionHandle.finishCalls`. */
 export async function finishCalls(transaction: Transaction<object>): Promise<void> {
   if (transaction instanceof TransactionHandle) await transaction.finishCalls();

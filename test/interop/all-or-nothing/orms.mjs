@@ -165,6 +165,8 @@ export const ORMS = {
     const { typeormDriver } = await import('quorate/typeorm');
     const key = { type: Number, primary: true };
     const text = { type: String };
+    const email = { ...text, unique: true };
+    const plan = { ...text, default: 'free' };
     const entities = [
       { name: 'account', columns: { id: key, balance: { type: Number } } },
       {
@@ -182,6 +184,11 @@ export const ORMS = {
         name: 'line',
         columns: { note: key, position: key, text },
         relations: { of: { type: 'many-to-one', target: 'note', joinColumn: { name: 'note' } } },
+      },
+      { name: 'member', columns: { id: { ...key, generated: true }, email, plan } },
+      {
+        name: 'ticket',
+        columns: { id: { type: 'uuid', primary: true, generated: 'uuid' }, email, plan },
       },
       {
         name: 'lazyNote',

@@ -35,6 +35,60 @@ export const COMPARED = {
     db.subscribers.pop();
   },
 
+  async "a subscriber writes through the event's manager, and another does not wait"({ db }) {
+    const unawaited = [];
+    db.subscribers.push({
+      listenTo: () => 'account',
+      afterInsert: ({ manager }) => manager.save('note', { text: 'audit' }),
+      afterUpdate: () => void unawaited.push(db.manager.save('note', { text: 'later' })),
+    });
+    await db.manager.save(
+      'account',
+      [3, 4].map((id) => ({ id, balance: 0 })),
+    );
+    await db.manager.save('account', { id: 1, balance: 1 });
+    await Promise.all(unawaited);
+    db.subscribers.pop();
+  },
+
+  async 'a subscriber refuses a save, at once or later'({ db }) {
+    const refuse = () => {
+      throw new Error('out of stock');
+    };
+    for (const afterInsert of [refuse, () => sleep(1).then(refuse)]) {
+      db.subscribers.push({ afterInsert });
+      await rejects(db.manager.save('note', [{ text: 'a' }, { text: 'b' }]), /out of stock/);
+      db.subscribers.pop();
+    }
+  },
+
+  async 'objects get the ids and defaults of their own rows'({ db, url }) {
+    const columns = "email text unique, plan text default 'free'";
+    await db.query(
+      `create table member (id ${url ? 'serial' : 'integer'} primary key, ${columns})`,
+    );
+    const uuid = url ? 'uuid default gen_random_uuid()' : 'text';
+    await db.query(`create table ticket (id ${uuid} primary key, ${columns})`);
+    const members = db.getRepository('member');
+    const tickets = db.getRepository('ticket');
+    await members.insert([{ email: 'old', plan: 'gold' }]);
+    const upserted = [{ email: 'new' }, { email: 'old' }, { email: 'last' }];
+    const { identifiers, generatedMaps } = await members.upsert(upserted, ['email']);
+    const inserted = [...'abcdefgh'].map((email) => ({ email }));
+    await tickets.insert(inserted);
+    const added = { email: 'i' };
+    await tickets.upsert([{ email: 'a' }, added], ['email']);
+    const owners = (repository, objects) =>
+      Promise.all(objects.map(async ({ id }) => (await repository.findOneBy({ id }))?.email));
+    return [
+      upserted.map(({ plan }) => plan),
+      ...(await Promise.all(
+        [upserted, identifiers, generatedMaps].map((each) => owners(members, each)),
+      )),
+      await owners(tickets, [...inserted, added]),
+    ];
+  },
+
   async 'a subscriber fails after the commit'({ db }) {
     const note = { text: 'committed' };
     db.subscribers.push({ afterTransactionCommit: fail });

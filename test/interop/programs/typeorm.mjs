@@ -58,6 +58,7 @@ const unique = shopWith({ type: String, nullable: true, unique: true });
 await withTables(unique, { synchronize: true }, async () => undefined);
 await withTables(unique, {}, concurrentRequests);
 await withTables(unique, {}, writesOutsideTransaction);
+await withTables(unique, {}, subscribersOutsideTransaction);
 await withTables(unique, {}, connectionState);
 deepStrictEqual((await database.execute("DELETE FROM shop WHERE name = 'open'")).rowsAffected, 0);
 await database.close();
@@ -79,6 +80,32 @@ async function writesOutsideTransaction(source) {
   }
   await runner.release();
   deepStrictEqual(await shops.count(), before);
+}
+
+/** The subscriber runs once for each shop. None of its writes may commit without the `save()`. */
+async function subscribersOutsideTransaction(source) {
+  const [shops, items] = ['Shop', 'Item'].map((name) => source.getRepository(name));
+  const counts = () =>
+    source.transaction(async (manager) => [
+      await manager.count('Shop'),
+      await manager.count('Item'),
+    ]);
+  const before = await counts();
+  const rows = () => [{ name: 'first' }, { name: 'second' }];
+  const mistakes = [
+    ['afterInsert', () => items.save({}), () => shops.save(rows())],
+    [
+      'beforeInsert',
+      () => items.insert({}),
+      () => source.transaction((manager) => manager.save('Shop', rows())),
+    ],
+  ];
+  for (const [event, write, save] of mistakes) {
+    source.subscribers.push({ listenTo: () => 'Shop', [event]: write });
+    await rejects(save, { code: 'TX_DEADLOCK', message: /event\.manager/ });
+    source.subscribers.pop();
+    deepStrictEqual(await counts(), before);
+  }
 }
 
 async function concurrentRequests(source) {
