@@ -1,3 +1,5 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import {
   type BackedUpNode,
   BackupTask,
@@ -12,6 +14,7 @@ import {
 } from '../backups/index.ts';
 import type { Client } from '../client/index.ts';
 import { type Logger, termsOf } from '../common/base/index.ts';
+import { INFO } from '../host/index.ts';
 import { refuseCleartext } from './option-checks/check-options.ts';
 import type { BackupSchedule, StartOptions } from './options.ts';
 import { backupVeto } from './start/backup-veto.ts';
@@ -36,16 +39,19 @@ export async function prepareBackups(
 ): Promise<PreparedBackups> {
   const { dir: dataDirectory, insecure } = options;
   const { to, s3 } = schedule;
+  // A node that has run before serves even if its backups cannot work. Its status then says why.
+  const defersRefusal = existsSync(join(dataDirectory, INFO));
   if (S3_URL.test(to)) {
-    const { bucketUrl } = s3Settings(to, s3);
+    const { bucketUrl } = s3Settings(to, s3, defersRefusal);
     refuseCleartext(bucketUrl, termsOf(options), insecure);
     const note = ignoredProxyNote(bucketUrl);
     if (note !== undefined) log('warn', note);
   }
-  const storage = await openStorage(schedule, temporaryRoot(dataDirectory));
+  const destination = { ...plainOptions(schedule), defersRefusal };
+  const storage = await openStorage(destination, temporaryRoot(dataDirectory));
   const platform = hostPlatform(dataDirectory, storage);
   return {
-    archive: schedule.log === false ? undefined : plainOptions(storage.url, schedule),
+    archive: schedule.log === false ? undefined : { ...destination, to: storage.url },
     start: (client, node) => {
       const context = { schedule, storage, platform, client, node, log };
       const task = new BackupTask(context);
@@ -63,7 +69,7 @@ export async function prepareBackups(
 }
 
 /** Returns options that can go to another thread. The caller's may be proxies, as from the package `config`. */
-function plainOptions(to: string, { s3 = {}, encryptionKey }: BackupSchedule): StorageOptions {
+function plainOptions({ to, s3 = {}, encryptionKey }: BackupSchedule): StorageOptions {
   const { endpoint, region, accessKeyId, secretAccessKey, sessionToken } = s3;
   return {
     to,

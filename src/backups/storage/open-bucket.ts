@@ -12,8 +12,9 @@ export function connectToBucket(
   url: string,
   options: S3Options | undefined,
   attempts?: number,
+  defersRefusal?: boolean,
 ): S3Client {
-  const settings = s3Settings(url, options);
+  const settings = s3Settings(url, options, defersRefusal);
   const { bucket, prefix } = settings;
   const transport = new S3Http(settings);
   return new S3Client({
@@ -30,7 +31,7 @@ export function connectToBucket(
 export function openBucket(options: StorageOptions, staging: string): S3Storage {
   return new S3Storage(
     options,
-    connectToBucket(options.to, options.s3, options.attempts),
+    connectToBucket(options.to, options.s3, options.attempts, options.defersRefusal),
     stagingIn(staging),
   );
 }

@@ -307,7 +307,8 @@ export class S3Client {
       const isLast = attempt === attempts;
       const response = await transport.send(request).catch((error: unknown) => {
         options.signal?.throwIfAborted();
-        if (isLast) throw this.#unreachable(error);
+        const isRefused = error instanceof QuorateError && error.code === 'OPTIONS';
+        if (isLast || isRefused) throw this.#unreachable(error);
       });
       if (response !== undefined) {
         const { status, text } = response;

@@ -37,10 +37,11 @@ export class S3CredentialCache {
     this.#clock = clock;
   }
 
-  /** Throws S3_FAILED. */
+  /** Throws S3_FAILED, and OPTIONS if the source is refused. */
   async get(signal?: AbortSignal): Promise<S3Credentials> {
     const source = this.#source;
     if (source.kind === 'keys') return source;
+    if (source.kind === 'refused') throw source.error;
     if (this.#current !== undefined && this.#clock.wallMs() < this.#renewAt) return this.#current;
     this.#renewing ??= this.#renew(source).finally(() => {
       this.#renewing = undefined;
@@ -48,7 +49,7 @@ export class S3CredentialCache {
     return await unlessAborted(this.#renewing, signal);
   }
 
-  async #renew(source: Exclude<CredentialSource, S3Credentials>): Promise<TemporaryCredentials> {
+  async #renew(source: Extract<CredentialSource, { url: URL }>): Promise<TemporaryCredentials> {
     try {
       this.#current = await (source.kind === 'container' ? ofContainer(source) : ofRole(source));
     } catch (error) {

@@ -9,9 +9,10 @@ export interface S3Credentials {
   readonly sessionToken: string;
 }
 
-/** Fixed credentials, or the service that hands out temporary ones. */
+/** Fixed credentials, the service that hands out temporary ones, or the reason why no request may be made. */
 export type CredentialSource =
   | ({ readonly kind: 'keys' } & S3Credentials)
+  | { readonly kind: 'refused'; readonly error: QuorateError }
   | {
       readonly kind: 'container';
       readonly url: URL;
@@ -49,9 +50,13 @@ const LOCAL_AGENT = /^(localhost|127(\.\d+){3}|\[::1\]|169\.254\.170\.23?|\[fd00
 
 /**
  * Reads `s3://BUCKET/PREFIX`. Missing options come from the environment variables that all S3 programs know. Throws
- * QuorateError OPTIONS.
+ * QuorateError OPTIONS. For `defersRefusal`, see `StorageOptions`.
  */
-export function s3Settings(url: string, options: S3Options = {}): S3Settings {
+export function s3Settings(
+  url: string,
+  options: S3Options = {},
+  defersRefusal = false,
+): S3Settings {
   const { env } = process;
   const [bucket = '', ...keys] = url.replace(/^s3:\/\//i, '').split('/');
   if (bucket.includes('@')) {
@@ -68,12 +73,15 @@ export function s3Settings(url: string, options: S3Options = {}): S3Settings {
   const region =
     options.region ?? given(env.AWS_REGION) ?? given(env.AWS_DEFAULT_REGION) ?? 'us-east-1';
   const endpoint = options.endpoint ?? endpointOf('s3', region);
+  const bucketUrl = bucketUrlOf(endpoint, bucket);
+  const credentials = credentialsOf(url, region, options);
+  if (credentials.kind === 'refused' && !defersRefusal) throw credentials.error;
   return {
-    bucketUrl: bucketUrlOf(endpoint, bucket),
+    bucketUrl,
     bucket,
     prefix: prefix === '' ? '' : `${prefix}/`,
     region,
-    credentials: credentialsOf(url, region, options),
+    credentials,
   };
 }
 
@@ -110,7 +118,9 @@ function credentialsOf(url: string, region: string, options: S3Options): Credent
     const sessionToken = (own ? options.sessionToken : given(env.AWS_SESSION_TOKEN)) ?? '';
     return { kind: 'keys', accessKeyId, secretAccessKey, sessionToken };
   }
-  refuseProfile(url);
+  // Amazon's clients prefer a profile to a role, so ignoring the profile would mean acting under another identity.
+  const profile = given(env.AWS_PROFILE) ?? 'default';
+  if (profile !== 'default') return { kind: 'refused', error: unsupportedProfile(url) };
   // Half a key is a mistake, and no reason to act under another identity.
   const hasNoKey = accessKeyId === undefined && secretAccessKey === undefined;
   const source = hasNoKey ? (webIdentity(region) ?? containerAgent()) : undefined;
@@ -120,11 +130,8 @@ function credentialsOf(url: string, region: string, options: S3Options): Credent
   );
 }
 
-/** Amazon's clients prefer a profile to a role, so ignoring the profile would mean acting under another identity. */
-function refuseProfile(url: string): void {
-  const profile = given(process.env.AWS_PROFILE) ?? 'default';
-  if (profile === 'default') return;
-  throw wrong(
+function unsupportedProfile(url: string): QuorateError {
+  return wrong(
     `${url} needs credentials, but AWS_PROFILE is not supported, because Quorate does not read the files in ~/.aws. ` +
       `Put the profile's key into the environment with: eval "$(aws configure export-credentials --format env)". To use the role of this container instead, unset AWS_PROFILE`,
   );

@@ -6,6 +6,8 @@ import { ignoreUnreadable } from './unreadable.ts';
 export interface StorageOptions extends Pick<BackupSchedule, 'to' | 's3' | 'encryptionKey'> {
   /** See `S3ClientOptions.attempts`. */
   readonly attempts?: number | undefined;
+  /** If true, a bucket opens in spite of `AWS_PROFILE`, and each request fails instead. */
+  readonly defersRefusal?: boolean | undefined;
 }
 
 /** A subfolder of the backup directory or bucket. It may or may not be a backup. */
