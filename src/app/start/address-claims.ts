@@ -2,15 +2,18 @@ import {
   FLAG_TERMS,
   isLoopback,
   type Member,
+  objectOf,
   parseAddress,
   QuorateError,
   sameAddress,
   shellCommand,
+  text,
   waitAtMost,
   withResolvers,
 } from '../../common/base/index.ts';
 import {
   askMembers,
+  askStatus,
   type DirectoryFacts,
   introduction,
   type Node,
@@ -31,6 +34,7 @@ const ASK_MS = 2_000;
 const ASKS_MAX = 16;
 /** Marks a cluster that was created without asking a peer. Once a claim has stopped the node, it has the caller's address. */
 const MARK = 'quorate-alone';
+const ROLE = objectOf({ role: text() });
 
 /** Whether a node with these options, if its directory is empty, creates a cluster without asking any other node. */
 export function startsAlone(options: StartOptions): boolean {
@@ -52,6 +56,9 @@ export function listenMsOf({ address }: StartOptions, nodeEnv: string | undefine
  * disk. It knows none of the others then, but they keep calling its address. A caller claims the address if its cluster
  * lists both. So the node listens for a claim before it creates its cluster, and stops at a later one, until it has a
  * second member. A start calls `check`, `record` and `watch` in this order.
+ *
+ * A restored node is meant to replace its former cluster, of which a member may still run. So only a leader can claim its
+ * address, since that shows that the other cluster accepts writes too.
  */
 export class AddressClaims {
   readonly #platform: NodePlatform;
@@ -63,6 +70,7 @@ export class AddressClaims {
   /** True if this start creates the cluster. Until the node runs, any member at its address is then another node. */
   #isCreating = false;
   #isWatchful = false;
+  #isRestored = false;
   /** The content of the mark as the start has found it; undefined = there is none. */
   #mark: string | undefined;
   #node: Node | undefined;
@@ -83,11 +91,17 @@ export class AddressClaims {
     this.#mark = await readText(this.#platform.disk, MARK);
     // A node whose only peer is itself starts like one that joins.
     const hasPeerPlan = plan.mode === 'join' && isPeer(this.#options) && !facts.hasEntries;
-    if ((plan.mode === 'bootstrap' || hasPeerPlan) && startsAlone(this.#options)) {
+    const isOnlyMember = isAlone(facts, plan.identity);
+    const beginsRestored = isOnlyMember && facts.isNewlyRestored;
+    this.#isRestored = facts.isRestored;
+    if (
+      (plan.mode === 'bootstrap' || hasPeerPlan || beginsRestored) &&
+      startsAlone(this.#options)
+    ) {
       this.#isCreating = true;
       this.#isWatchful = true;
       await this.#listen(listenMs);
-    } else if (this.#mark !== undefined && isAlone(facts, plan.identity) && !facts.isRestored) {
+    } else if (this.#mark !== undefined && isOnlyMember && !facts.isRecovered) {
       this.#isWatchful = true;
       if (this.#mark !== '') await this.#checkWithdrawn(this.#mark);
     }
@@ -139,10 +153,13 @@ export class AddressClaims {
   #refuseIfClaimed(): void {
     const { terms = FLAG_TERMS } = this.#platform;
     if (this.#claimant === undefined) return;
+    const toJoin = this.#isRestored
+      ? 'That cluster has a leader, so this node needs no restore: to join it, rename the restored directory, and start the node'
+      : 'If this node has lost its disk, start it';
     throw new QuorateError(
       'ALREADY_BOOTSTRAPPED',
       `not creating a second cluster: ${this.#describe(this.#claimant)}. ` +
-        `If this node has lost its disk, start it with ${terms.setting('--peers')} and the addresses of all nodes. ` +
+        `${toJoin} with ${terms.setting('--peers')} and the addresses of all nodes. ` +
         `${this.#ifUnrelated(this.#claimant)}. If that cluster is no longer wanted, stop its nodes`,
     );
   }
@@ -157,12 +174,17 @@ export class AddressClaims {
   async #isClaimedBy(caller: string): Promise<boolean> {
     const member = this.#memberHere(await askMembers(this.#target(caller)), caller);
     if (member === undefined) return false;
+    if (this.#isRestored && !(await this.#isLeader(caller))) return false;
     const node = this.#node;
     if (member.id !== node?.status().id) return true;
     // With a fixed id, only the name tells the clusters apart. If it is the same, this node runs on an old copy (M19).
     const question = introduction(this.#options.address);
     const answer = await probePeer(this.#target(caller), question);
     return answer.kind === 'quorate' && node.isOtherCluster(answer.who?.cluster ?? '');
+  }
+
+  async #isLeader(address: string): Promise<boolean> {
+    return (await askStatus(this.#target(address), ROLE))?.role === 'leader';
   }
 
   /** Returns the member at this node's address. A replica lists the members too, but is none of them, and claims nothing. */

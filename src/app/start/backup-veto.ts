@@ -3,6 +3,7 @@ import { type Logger, messageOf, Notice, shellCommand, termsOf } from '../../com
 import { sleep, systemClock, timeLimit, unlessAborted } from '../../common/platform/index.ts';
 import type { BackupSchedule, StartOptions } from '../options.ts';
 import type { BootstrapVeto } from './peers.ts';
+import { othersToJoin } from './start-plan.ts';
 
 /** Time limit of one look at the backup destination, and the pause before the next, in ms. */
 const SEARCH_MS = 30_000;
@@ -52,12 +53,16 @@ function refusal(
 ): string {
   const found = `not creating an empty cluster: ${options.dir} has no data, but ${schedule.to} has`;
   const setting = termsOf(options).option('backup.to', '--backup-to');
-  const restore = `run this on ONE host, and then start all nodes again: ${restoreCommand(schedule, options)}`;
+  const survivors = survivorsAdvice(options);
+  const restore =
+    'Restore the backups only if the data of all other members is lost, or you have stopped them and renamed their data directories, ' +
+    'since a restore beside them creates a second cluster. ' +
+    `In that case, run this on ONE host, and then start all nodes again: ${restoreCommand(schedule, options)}`;
   if (otherNode !== undefined) {
     return (
-      `${found} backups of the node at ${otherNode}, such as ${name}. ` +
-      `If that belongs to another cluster, leave them there, and give this one a directory or prefix of its own in ${setting}. ` +
-      `If this cluster replaces that one, ${restore}`
+      `${found} backups of the node at ${otherNode}, such as ${name}. ${survivors}` +
+      `If that node belongs to another cluster, leave them there, and give this one a directory or prefix of its own in ${setting}. ` +
+      restore
     );
   }
   const mountAdvice = 'If the data directory still exists, correct its path or mount its disk.';
@@ -73,9 +78,16 @@ function refusal(
           'choose',
         ];
   return (
-    `${found} ${evidence}. ${mountAdvice} ` +
-    `To start anew without that data, ${freshStart} another destination in ${setting}. To restore the data, ${restore}`
+    `${found} ${evidence}. ${survivors}${mountAdvice} ` +
+    `To start anew without that data, ${freshStart} another destination in ${setting}. ${restore}`
   );
+}
+
+/** A node with peers has heard from all of them that they are empty. One without knows nothing of other members. */
+function survivorsAdvice(options: StartOptions): string {
+  if (othersToJoin(options).length > 0) return '';
+  const peers = termsOf(options).setting('--peers');
+  return `If other members of this node's cluster still have their data, start them, and start this node with ${peers} and the addresses of all nodes: it then copies their data. `;
 }
 
 function restoreCommand({ to, s3, encryptionKey }: BackupSchedule, options: StartOptions): string {

@@ -13,6 +13,8 @@ const facts = {
   members: [],
   hasInitialMembers: false,
   isRestored: false,
+  isNewlyRestored: false,
+  isRecovered: false,
 };
 const FORMER = { id: 7n, address: join[0] };
 

@@ -14,6 +14,8 @@ const facts: DirectoryFacts = {
   members: [own, other],
   hasInitialMembers: false,
   isRestored: false,
+  isNewlyRestored: false,
+  isRecovered: false,
 };
 const alone: DirectoryFacts = { ...facts, members: [own], hasInitialMembers: true };
 

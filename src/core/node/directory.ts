@@ -30,7 +30,12 @@ export interface DirectoryFacts {
   readonly members: readonly Member[];
   /** True if the members never changed since the cluster was bootstrapped, so that it has only its first node. */
   readonly hasInitialMembers: boolean;
+  /** True if the cluster has come from a restore or a recovery, however long ago. */
   readonly isRestored: boolean;
+  /** True if the node comes from a restore, and has never led. */
+  readonly isNewlyRestored: boolean;
+  /** True if `quorate recover` has left this node as the only member, and none has been added since. */
+  readonly isRecovered: boolean;
 }
 
 /** A data directory that was read but not changed. Its snapshot is already being loaded for `Node.start`. */
@@ -81,15 +86,17 @@ function factsOf(recovered: Recovered): DirectoryFacts {
     members,
     hasInitialMembers: changedAt === BOOTSTRAP_INDEX || isRecovered,
     isRestored,
+    // A restore leaves term 1, and the first election raises it.
+    isNewlyRestored: isRestored && recovered.term <= 1,
+    isRecovered,
   };
 }
 
 /** Returns why node `id` must ask whether its peers have another cluster (M27); undefined = it has had other members. */
 export function holdOf(recovered: Recovered, id: NodeId): Hold | undefined {
-  const { hasInitialMembers, members, isRestored } = factsOf(recovered);
+  const { hasInitialMembers, members, isNewlyRestored } = factsOf(recovered);
   if (!hasInitialMembers || members[0]?.id !== id) return undefined;
-  // A restore leaves term 1, and the first election raises it.
-  return isRestored && recovered.term <= 1 ? 'restored' : 'alone';
+  return isNewlyRestored ? 'restored' : 'alone';
 }
 
 /** Refuses a log with unknown commands now. Otherwise the node would stop once it learns that they are committed. */
