@@ -14,12 +14,12 @@ import { sleep } from '../../common/platform/index.ts';
 import type { Node, NodePlatform, PeerBootstrap } from '../../core/node/index.ts';
 import { askAll, leaderEvidence, newestMembers, statusReportsOf } from '../../health/index.ts';
 import { clearFlag, type Identity, readFlags, setFlag } from '../../host/index.ts';
-import { checkEncryptionOfMembers } from './encrypted-members.ts';
+import { checkEncryptionOfMembers, type KeylessNode } from './encrypted-members.ts';
 import { FormerMember, JoinRefused } from './former-member.ts';
 import { whyUnreachable } from './unreachable-servers.ts';
 
 /** A running node, as joining and role management need it. On its `network`, its own address leads straight to it. */
-export interface MemberContext extends NodePlatform {
+export interface MemberContext extends NodePlatform, KeylessNode {
   readonly node: Node;
   readonly log: Logger;
   /** True if the node does not encrypt its data, and may not join members that do. */
@@ -157,10 +157,11 @@ async function explain(
  */
 async function attempt(
   cluster: Cluster,
-  { disk, log, lacksKey, terms = FLAG_TERMS }: MemberContext,
+  context: MemberContext,
   { id, address }: Identity,
   formerMember: FormerMember,
 ): Promise<void> {
+  const { disk, log, lacksKey, terms = FLAG_TERMS } = context;
   const options = { timeoutMs: ATTEMPT_MS };
   const members = await cluster.members(options);
   const { addSent } = await readFlags(disk);
@@ -176,7 +177,7 @@ async function attempt(
   if (holder !== undefined) return;
   const former = members.find((member) => sameAddress(member.address, address));
   if (former !== undefined) await formerMember.checkGone(former);
-  if (lacksKey === true) await checkEncryptionOfMembers(cluster, members, address, terms);
+  if (lacksKey === true) await checkEncryptionOfMembers(cluster, members, address, context);
   if (former !== undefined) {
     log('warn', 'removing the former member that had the address of this node', {
       former: former.id,

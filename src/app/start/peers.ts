@@ -38,7 +38,7 @@ export function bootstrapWithPeers(
   const vetoWithoutKey: BootstrapVeto = async (ended) => {
     const own = context.node.status().address;
     const others = peers.filter((peer) => !sameAddress(peer, own));
-    const { objection } = await askAboutEncryption(client.cluster, others, context.terms);
+    const { objection } = await askAboutEncryption(client.cluster, others, context);
     return objection ?? (await veto?.(ended));
   };
   const bootstrap = new PeerBootstrap({

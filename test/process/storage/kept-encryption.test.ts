@@ -7,12 +7,14 @@ import { type NodeOptions, type QuorateNode, startNode } from '../../../dist/ind
 import { ONE_BACKUP } from '../../support/backup-interval.ts';
 import { filesContaining } from '../../support/files-containing.ts';
 import { freeAddress } from '../../support/launch/free-port.js';
+import { eventually } from '../../support/processes/processes.ts';
 import {
   answerOf,
   PROGRAM,
   Program,
   quorateInterrupted,
   startInProcess,
+  startProgram,
   stopAll,
 } from '../../support/processes/program.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
@@ -84,6 +86,105 @@ test('a node without a key joins encrypted members only on request', async () =>
   expect(await again.cluster.members()).toHaveLength(3);
   expect(filesContaining(at('forgetful'), SECRET)).toEqual([]);
 }, 200_000);
+
+test('the refusal of a node with backups names both keys', async () => {
+  const member = await startInProcess(at('sealed-member'), { encryptionKey: DATA_KEY });
+  const backup = { everyMs: ONE_BACKUP.everyMs, to: at('joiner-backups') };
+  const place = { dir: at('joiner'), address: await freeAddress(), join: [member.address], backup };
+  await using refused = await startNode({ ...place, log: () => undefined });
+  await expect(refused.ready()).rejects.toThrow(/--key-file FILE.*--encrypt.*--backup-key-file/);
+  await refused.close();
+  const keys = { encryptionKey: DATA_KEY, backup: { ...backup, encryptionKey: BACKUP_KEY } };
+  await startInProcess(place.dir, { ...place, ...keys, encrypt: true });
+});
+
+/** Starts a node that waits to be added. `outcome` returns why it has stopped by itself, or a file with the secret. */
+async function waitingNode(name: string, address: string, options: Partial<NodeOptions> = {}) {
+  const waits = { dir: at(name), address, start: 'wait', id: 3n, threads: false } as const;
+  const node = await startNode({ ...waits, log: () => undefined, ...options });
+  let reason: string | undefined;
+  node.on('stopped', (event) => {
+    reason = event.reason;
+  });
+  const outcome = () =>
+    eventually('a stop or the data', async () => reason ?? filesContaining(at(name), SECRET).at(0));
+  return { node, outcome, [Symbol.asyncDispose]: () => node.close({ handover: false }) };
+}
+
+test.each([
+  ['by hand', { roles: 'manual' }, { unencrypted: true }],
+  ['by the leader', {}, { encryptionKey: DATA_KEY, encrypt: true }],
+] as const)(
+  'a waiting node without a key stops before it gets encrypted data, if it is promoted %s',
+  async (name, roles, remedy) => {
+    const member = await startInProcess(at(`leader ${name}`), {
+      encryptionKey: DATA_KEY,
+      ...roles,
+    });
+    await writeSecret(member);
+    const address = await freeAddress();
+    await using first = await waitingNode(name, address);
+    await member.cluster.add(3n, address);
+    if ('roles' in roles) await member.cluster.assign(3n, 'stand-by');
+    expect(await first.outcome()).toMatch(
+      /encrypts its data.*--key-file FILE.*--encrypt.*--unencrypted/,
+    );
+    await first.node.close();
+    // The directory now has an identity, so it no longer needs these options.
+    await using again = await waitingNode(name, address, { start: undefined, id: undefined });
+    expect(await again.outcome()).toContain('encrypts its data');
+    await again.node.close();
+    expect(filesContaining(at(name), SECRET)).toEqual([]);
+
+    const node = await startInProcess(at(name), { address, start: 'wait', id: 3n, ...remedy });
+    await node.ready({ local: true });
+    expect(node.database('app').local?.all('select text from note')).toEqual([{ text: SECRET }]);
+    expect(filesContaining(at(name), SECRET).length > 0).toBe('unencrypted' in remedy);
+  },
+);
+
+test('a waiting node without a key becomes a voter of an unencrypted cluster, while a member hangs', async () => {
+  const member = await startInProcess(at('plain-leader'), { roles: 'manual' });
+  await writeSecret(member);
+  const hung = await startProgram(at('hung'), ['--join', member.address, '--roles', 'manual']);
+  await expect.poll(() => member.cluster.members(), PATIENCE).toHaveLength(2);
+  hung.program.signal('SIGSTOP');
+  const address = await freeAddress();
+  await using _ = await waitingNode('plain-voter', address);
+  await member.cluster.add(3n, address);
+  await member.cluster.assign(3n, 'voter');
+  await expect.poll(() => filesContaining(at('plain-voter'), SECRET), PATIENCE).not.toEqual([]);
+});
+
+test('members without a key restart and are promoted while encryption is turned on', async () => {
+  const roles = 'manual';
+  const first = await startInProcess(at('turned-on'), { roles });
+  await writeSecret(first);
+  const place = { roles, join: [first.address] } as const;
+  const standBy = await startInProcess(at('stand-by'), place);
+  const spare = await startInProcess(at('spare'), place);
+  await first.cluster.assign(standBy.id, 'stand-by');
+  await expect.poll(() => filesContaining(at('stand-by'), SECRET), PATIENCE).not.toEqual([]);
+  await stopAll();
+
+  const key = { encryptionKey: DATA_KEY, encrypt: true };
+  const leader = await startInProcess(at('turned-on'), { address: first.address, roles, ...key });
+  await startInProcess(at('stand-by'), { ...place, address: standBy.address });
+  await startInProcess(at('spare'), { ...place, address: spare.address });
+  for (const { id } of [standBy, spare]) await leader.cluster.assign(id, 'voter');
+  await leader.database('app').execute("insert into note values ('another')");
+});
+
+test('a replica without a key stores nothing readable', async () => {
+  const member = await startInProcess(at('source'), { encryptionKey: DATA_KEY });
+  await writeSecret(member);
+  const place = { dir: at('replica'), join: [member.address] };
+  await using replica = await startNode({ ...place, replica: true, log: () => undefined });
+  await replica.ready({ local: true });
+  expect(replica.database('app').local?.all('select text from note')).toEqual([{ text: SECRET }]);
+  expect(fs.readdirSync(place.dir)).toHaveLength(1);
+  expect(filesContaining(place.dir, SECRET)).toEqual([]);
+});
 
 test.each([0, 1])('peer %i, which lacks a key, takes no part in a new cluster', async (keyless) => {
   const peers = [await freeAddress(), await freeAddress()].sort();

@@ -198,7 +198,7 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       this.#warn();
       // Delay closing the connection, because the refused sender will then reconnect and be checked again.
       options.clock.after(timers.electionTimeoutMs, () => this.destroy());
-    } else if (role === undefined) this.destroy();
+    } else if (role === undefined || !(await this.#mayTakeLog())) this.destroy();
     else {
       // A member becomes a voter only after it has caught up. So a voter without a log has lost its log, including
       // acknowledged entries and its votes (M15). The startup options cannot show that, since `--start wait` is the
@@ -213,6 +213,12 @@ class IncomingStream implements ConnectionEvents, RaftDecoderEvents {
       for (const bytes of held) this.data(bytes);
       if (this.#writing === 0 && !this.#closed) this.#connection.resume();
     }
+  }
+
+  async #mayTakeLog(): Promise<boolean> {
+    const { raft, options } = this.#node;
+    if (raft.log.lastIndex > 0 || options.mayTakeLog === undefined) return true;
+    return await options.mayTakeLog(this.from.address);
   }
 
   /** Keeps the messages of other clusters from Raft (M20): the sender must be a member, or its cluster list this node. */
