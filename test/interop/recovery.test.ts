@@ -81,7 +81,11 @@ it.skipIf(missing !== undefined)(
     });
     writeFileSync(join(c3.directory, 'info.yaml'), `Address: ${c3.address}\nID: 3\nRole: 0\n`);
     for (const { id, address, directory: left } of [c3, q2]) {
-      const recovered = await quorate(['recover', left]);
+      // Under a C leader no log is archived, so the backup may not be comparable, although it is readable.
+      const plan = await quorate(['recover', left, '--dry-run']);
+      expect(plan).toMatchObject({ code: 0, output: expect.stringContaining('backups') });
+      expect(plan.output).not.toContain('make them readable');
+      const recovered = await quorate(['recover', left, '--ignore-backups']);
       expect(recovered).toMatchObject({ code: 0, output: expect.stringContaining('Done.') });
       const copy = `${left}-copy`;
       cpSync(left, copy, { recursive: true });

@@ -65,12 +65,16 @@ export async function compareWithArchive(
   const source = { ...given, to, s3: { endpoint, region } };
   const archive = await findArchiveEnd(source, cluster, timeLimit(SEARCH_MS));
   const further = furtherOf(archive, { lastIndex, lastTerm, commit: committed });
-  if (archive.end === undefined || further === 'unknown')
+  const lacksKey = archive.end?.isEncrypted === true && given.encryptionKey === undefined;
+  if (archive.end === undefined || (further === 'unknown' && lacksKey))
     return refuseUnknown(`${unknownArchiveText(archive)}. ${MAKE_READABLE}`, given);
   const { index, time } = archive.end;
+  if (further === 'unknown') {
+    const doubt = `They end at log entry ${index}. This node's log reaches ${lastIndex}, but may have other entries if it was cut off from the cluster before ${new Date(time).toISOString()}`;
+    return refuseUnknown(`${unknownArchiveText(archive)}. ${doubt}`, given);
+  }
   if (further === 'survivor')
     return `The backups in ${to} end at log entry ${index}, and have nothing that this node lacks.`;
-  const lacksKey = archive.end.isEncrypted === true && given.encryptionKey === undefined;
   const flags = Object.entries({
     '--address': member.address,
     '--cluster': archive.end.cluster,

@@ -24,6 +24,6 @@ export function furtherOf(
 
 /** Explains the result 'unknown'. */
 export function unknownArchiveText({ place, problem }: ArchiveReport): string {
-  const why = problem ?? 'the last archived log entry cannot be read, perhaps for lack of its key';
+  const why = problem ?? 'their last log entry is not archived, or cannot be read without its key';
   return `it is UNKNOWN whether the backups in ${place} have later writes (${why})`;
 }
