@@ -143,8 +143,8 @@ describe.skipIf(missing !== undefined)(
         'SELECT id, name, count(*) FROM t WHERE id = ?': [3, 2, 2],
         'SELECT * FROM t WHERE id = ?': [3, 2, 2],
         'INSERT INTO t (name) VALUES (?)': [2, 1, 1],
-        'INSERT INTO t (name) VALUES (?) RETURNING id': [7, 6, 6],
-        'INSERT INTO t (name) VALUES (?) RETURNING *': [7, 6, 6],
+        'INSERT INTO t (name) VALUES (?) RETURNING id': [3, 2, 2],
+        'INSERT INTO t (name) VALUES (?) RETURNING *': [3, 2, 2],
       };
       const program = ['--import', 'quorate/register', 'libsql-requests.mjs'];
       const result = await run([...program, ...Object.keys(expected)], {

@@ -12,7 +12,8 @@ for (const Driver of [Database, DatabaseSync]) {
       return super.prepare(sql);
     }
   }
-  for (const path of [':memory:', join(files, Driver.name)]) {
+  const file = join(files, Driver === Database ? 'better-sqlite3' : 'node-sqlite');
+  for (const path of [':memory:', file]) {
     const db = new Derived(path);
     db.function('twice', (x) => 2 * x);
     db.exec('CREATE VIRTUAL TABLE t USING fts4(x); INSERT INTO t VALUES (21)');
@@ -26,5 +27,5 @@ for (const Driver of [Database, DatabaseSync]) {
     console.log(await (Driver === Database ? db.backup(copy) : backup(db, copy)));
     db.close();
   }
-  console.log(readFileSync(join(files, Driver.name), 'latin1').slice(0, 15));
+  console.log(readFileSync(file, 'latin1').slice(0, 15));
 }
