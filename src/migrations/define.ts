@@ -231,6 +231,16 @@ export class Migrations {
   }
 
   /**
+   * The contracts that the application has written, including those that this list may not apply.
+   * @internal
+   */
+  get contracts(): Step[] {
+    return [...this.#steps.values()].filter(
+      ({ name, origin }) => this.program.entry(name)?.kind === 'contract' && !origin?.isMade,
+    );
+  }
+
+  /**
    * Returns the migrations that a contract was written without, and that this list has moved forward.
    * @internal
    */

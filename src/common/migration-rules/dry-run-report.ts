@@ -70,6 +70,11 @@ export interface MigrationDryRun {
    * @internal
    */
   readonly unreadable?: readonly string[] | undefined;
+  /**
+   * The pending contracts that the migration must follow, since they may change the rows that it writes.
+   * @internal
+   */
+  readonly follows?: readonly { readonly contract: string; readonly why: string }[] | undefined;
   /** Set only when two orders of the migrations are compared. */
   readonly footprint?: Footprint | undefined;
   /**

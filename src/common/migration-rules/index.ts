@@ -5,6 +5,7 @@ export * from './declaration.ts';
 export * from './drift.ts';
 export * from './dry-run-messages.ts';
 export * from './dry-run-report.ts';
+export * from './earlier-contracts.ts';
 export * from './file-options.ts';
 export * from './heartbeat.ts';
 export * from './instance-readiness.ts';

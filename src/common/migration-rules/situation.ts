@@ -68,6 +68,8 @@ export interface BrokenCode {
   readonly isUndecided?: boolean | undefined;
   /** True if an older instance did not follow renamed tables then. That may be the only reason, and may pass. */
   readonly hadEarlierClient?: boolean | undefined;
+  /** Set if the migration must follow this contract. `manifests` are then those that keep the contract waiting. */
+  readonly contract?: string | undefined;
 }
 
 export const NO_ATTEMPTS: Attempts = { attempts: 0, error: '', replaced: false };

@@ -4,7 +4,14 @@ import { graceLeftMs } from './heartbeat.ts';
 import { inLine, type ManifestEntry, WHOLE_CLUSTER } from './manifest.ts';
 import { breaksOlderCode, knowsMigration, neededNext } from './release-compatibility.ts';
 import type { Participant } from './schema-state.ts';
-import { type Attempts, type Job, NO_ATTEMPTS, type Situation, type Trial } from './situation.ts';
+import {
+  type Attempts,
+  type BrokenCode,
+  type Job,
+  NO_ATTEMPTS,
+  type Situation,
+  type Trial,
+} from './situation.ts';
 
 /** Number of failed attempts after which a migration is not tried again automatically (ML4). */
 export const ATTEMPTS_MAX = 3;
@@ -84,6 +91,8 @@ export type Obstacle =
   | 'fence'
   /** Some participants run code that would not work after the migration. */
   | 'older-code'
+  /** An earlier contract that may change the migration's rows is not applied yet. */
+  | 'contract'
   /** A task that the application must do outside the database before the migration is not yet done on all nodes. */
   | 'task'
   /** The schema was changed outside of migrations, and somebody must look at that. */
@@ -402,6 +411,15 @@ export function waitsOf(
     }
   }
   const older = blockers(situation, entry).filter((each) => counts(each, presence));
+  const contract = awaitedContract(situation, breaks);
+  if (contract !== undefined) {
+    const own = waitsOf(situation, contract, presence);
+    // As long as only older instances are in the contract's way, stopping them is enough.
+    const other = own.find(({ obstacle }) => obstacle !== 'older-code');
+    const cause = other ? `. The contract is waiting too: ${other.why}` : '';
+    if (other !== undefined || older.length === 0)
+      add('contract', `${breaks?.why}${cause}`, other?.commands ?? []);
+  }
   if (older.length > 0) {
     const needed = neededBeforeServing(situation, entry);
     const dryRun = lastDryRunOf(situation, needed ?? name);
@@ -414,7 +432,9 @@ export function waitsOf(
       const advice = isUntried
         ? 'keep them running until the dry run of the new release has passed'
         : `upgrade them${outageText(dryRun)}`;
-      const why = `instances that run older code would break${reason}: ${advice}`;
+      const why = contract
+        ? `${breaks?.why}. The contract is waiting for instances that run older code: ${advice}`
+        : `instances that run older code would break${reason}: ${advice}`;
       add('older-code', why, [], older);
     }
   }
@@ -428,6 +448,18 @@ export function waitsOf(
   }
   if (tables.isDrifted) add('drift', DRIFTED, [['accept-drift']]);
   return waits;
+}
+
+/** Returns the contract that the leader has found a migration to depend on, until that is applied. */
+function awaitedContract(
+  { state, participants, programs }: Situation,
+  breaks: BrokenCode | undefined,
+): ManifestEntry | undefined {
+  const name = breaks?.contract;
+  if (name === undefined || Object.hasOwn(state.contracts, name)) return undefined;
+  return participants
+    .map(({ manifest }) => programs.get(manifest)?.entry(name))
+    .find((entry) => entry !== undefined && !inLine(entry));
 }
 
 export const DRIFTED =

@@ -71,7 +71,7 @@ export function verdictFindings(
   tried: MigrationDryRun,
   isNew = true,
 ): LintFinding[] {
-  const { name, omittedRules = [], unreadable = [] } = tried;
+  const { name, omittedRules = [], unreadable = [], follows = [] } = tried;
   const omitted = omittedRules.map((rule) => {
     const text = `the column change drops "${rule}", which a new column does not inherit`;
     return finding(
@@ -88,7 +88,11 @@ export function verdictFindings(
     // A search that selects only rowids still works, so an application may have lived with this.
     return finding('V1', isNew ? 'error' : 'warn', name, text, fix);
   });
-  return [...compatibilityFindings(migrations, tried), ...omitted, ...broken];
+  const waits = follows.map(({ why }) => {
+    const text = `the migration will wait until the older instances have stopped: ${why}`;
+    return finding('O6', 'warn', name, text, ACCEPT);
+  });
+  return [...compatibilityFindings(migrations, tried), ...waits, ...omitted, ...broken];
 }
 
 /** Says why a migration would wait for older instances, or how it affects them although it does not. */

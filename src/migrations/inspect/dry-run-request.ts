@@ -4,7 +4,7 @@ import { QuorateError } from '../../common/base/index.ts';
 import { canonicalText, splitByLength } from '../../common/migration-rules/index.ts';
 import type { DryRunReport, SentStatement } from '../../common/migration-rules/public.ts';
 import type { Migrations } from '../define.ts';
-import { optionsOf, workOf } from '../schema-client.ts';
+import { contractWorkOf, optionsOf, workOf } from '../schema-client.ts';
 import { knownEntries } from './goal.ts';
 
 /** A namespace that has pending migrations, with those of them that a dry run can try. */
@@ -55,6 +55,7 @@ export function dryRunRequest(
   return JSON.stringify({
     ...listOf(migrations, withoutRows, options),
     others: others?.map((other) => listOf(other.migrations, withoutRows, other)),
+    contracts: migrations.contracts.map(contractWorkOf),
     contractsWithCode: contractsWithCode(migrations),
     statements: short,
     long,

@@ -155,11 +155,10 @@ async function verdictsOf(
     readFrom: 'leader',
   }).catch(ignore('REHEARSAL_BUSY', 'REHEARSAL_TOO_LARGE'));
   // A migration may fail for lack of rows, which says nothing about the real database. A dangling object does.
-  return (
-    report?.migrations.filter(
-      ({ outcome, code }) => outcome === 'applied' || code === 'DANGLING_OBJECT',
-    ) ?? []
-  );
+  return (report?.migrations ?? []).flatMap((tried): MigrationDryRun[] => {
+    if (tried.outcome === 'applied' || tried.code === 'DANGLING_OBJECT') return [tried];
+    return tried.follows === undefined ? [] : [{ ...tried, outcome: 'skipped' }];
+  });
 }
 
 async function simulateRegistration(
@@ -232,7 +231,13 @@ function planOf(
   );
   // If a precondition (`checks.before`) of the next migration fails, deployment waits until the data is corrected.
   const stops = checks.filter(({ outcome, isNext }) => outcome === 'failed' && isNext);
+  const isDelayed = (contract: string): boolean =>
+    waits.some(({ migration }) => migration === contract) ||
+    Boolean(migrations.step(contract)?.soakMs);
   const inTheWay = [
+    ...tried.flatMap(({ name, follows = [] }) =>
+      follows.some(({ contract }) => isDelayed(contract)) ? name : [],
+    ),
     ...[...waits, ...stops].map(({ migration }) => migration),
     ...tried.filter(({ broken = [] }) => broken.length > 0).map(({ name }) => name),
   ].some((name) => isNeeded(migrations, name));

@@ -8,8 +8,9 @@ import {
   withResolvers,
 } from '../../common/base/index.ts';
 import type { Migrations } from '../define.ts';
-import { isNeeded } from '../inspect/goal.ts';
+import { hasApplied, isNeeded } from '../inspect/goal.ts';
 import type { RecordedHistory } from '../recorded.ts';
+import { contractWorkOf } from '../schema-client.ts';
 import { acceptOrder } from './accept-order.ts';
 import { type Applier, applyMigration } from './applier.ts';
 import {
@@ -293,7 +294,11 @@ export class Coordinator {
     const { mode, repeatsAtOnce } = this.#options;
     const repeats = mode === 'coordinate' && this.#state.lists.length === 1;
     const version = versionOf(migrations.namespace);
-    const due = { migrations, step, version, others, repeats, repeatsAtOnce };
+    const report = this.report(migrations.namespace);
+    const contracts = migrations.contracts
+      .filter(({ name }) => report === undefined || !hasApplied(migrations, report, name))
+      .map(contractWorkOf);
+    const due = { migrations, step, version, others, contracts, repeats, repeatsAtOnce };
     return { kind: 'migrated', by: await applyMigration(this.#applier, due) };
   }
 

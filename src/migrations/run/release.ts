@@ -1,4 +1,5 @@
 import {
+  type ContractWork,
   type DryRunReport,
   inLine,
   isInconclusive,
@@ -19,6 +20,8 @@ export interface DueMigration {
   readonly version: number;
   readonly claim: MigrationClaim;
   readonly others: readonly PendingList[];
+  /** The contracts that are not applied yet. */
+  readonly contracts: readonly ContractWork[];
   /** Whether the instance runs repeatable SQL that needs no other namespace. */
   readonly repeats: boolean;
   /**

@@ -1,5 +1,6 @@
 import { failureOf, must, SQLITE } from '../../../common/base/index.ts';
 import {
+  type DryRunRequest,
   type DryRunStep,
   type MigrationDryRun,
   namesOf,
@@ -86,4 +87,8 @@ function rowChanges(before: RowCounts, after: RowCounts, tableNames: NewNames): 
       after: count(after, to),
     }))
     .filter((change) => change.before !== change.after);
+}
+
+export function isMeasuring({ withoutRows, withoutCounts }: DryRunRequest): boolean {
+  return !withoutRows && !withoutCounts;
 }

@@ -1,9 +1,15 @@
+import { PAGE_SIZE_BYTES } from '../../../common/base/index.ts';
 import type {
   ManifestEntry,
   MigrationDryRun,
   Program,
   SchemaState,
 } from '../../../common/migration-rules/index.ts';
+import type { Catalog } from './catalog.ts';
+import { meaningOf } from './schema-difference.ts';
+
+/** Assumed replication speed in bytes per millisecond (20 MB/s). The report states this assumption. */
+export const BYTES_PER_MS = 20_000;
 
 export function skipped({ name, kind }: ManifestEntry, message: string): MigrationDryRun {
   const noWork = { ms: 0, statements: 0, pages: 0, entryPages: 0, batches: 0, changedRows: 0 };
@@ -32,6 +38,31 @@ export function canReorder(tried: readonly MigrationDryRun[]): boolean {
   const run = tried.filter(({ outcome }) => outcome !== 'skipped');
   const first = run.findIndex(({ kind }) => kind === 'contract');
   return first >= 0 && run.slice(first).some(({ kind }) => kind !== 'contract');
+}
+
+/** Estimates how long a migration's `longest` transaction blocks writers, and says which limit it exceeds. */
+export function stallOf(
+  longest: { readonly ms: number; readonly pages: number },
+  limitMs: number,
+  transactionBytes: number,
+): Pick<MigrationDryRun, 'stallMs' | 'exceeds'> {
+  const bytes = longest.pages * PAGE_SIZE_BYTES;
+  const stallMs = Math.ceil(longest.ms + bytes / BYTES_PER_MS);
+  if (bytes > transactionBytes) return { stallMs, exceeds: 'transactionBytes' };
+  return longest.ms > limitMs ? { stallMs, exceeds: 'stallMs' } : { stallMs };
+}
+
+/** Returns the final schema, the row counts and the failures of a dry run, as lines for `differences`. */
+export function summaryOf(
+  end: { readonly catalog: Catalog; readonly rows: ReadonlyMap<string, number> } | undefined,
+  migrations: readonly MigrationDryRun[],
+): string[] {
+  const sum = end?.catalog.objects.map(meaningOf) ?? [];
+  for (const [table, count] of end?.rows ?? []) sum.push(`${table}: ${count} rows`);
+  for (const { name, outcome, code } of migrations) {
+    if (outcome === 'failed') sum.push(`${name} fails with ${code}`);
+  }
+  return sum;
 }
 
 export function differences(early: readonly string[], late: readonly string[]): string[] {

@@ -20,15 +20,10 @@ import {
   SlotArena,
   SpilledPages,
 } from '../../pages/index.ts';
-import { canReorder, differences } from './dry-run-results.ts';
-import {
-  BYTES_PER_MS,
-  type DryRunPlatform,
-  isMeasuring,
-  type Order,
-  type OrderResult,
-  tryInOrder,
-} from './ordered-dry-run.ts';
+import { isMeasuring } from './dry-run-measures.ts';
+import type { Order } from './dry-run-order.ts';
+import { BYTES_PER_MS, canReorder, differences } from './dry-run-results.ts';
+import { type DryRunPlatform, type OrderResult, tryInOrder } from './ordered-dry-run.ts';
 import { needsOtherNamespaces } from './other-namespaces.ts';
 import { copySchema, withScratch } from './schema-copy.ts';
 
@@ -92,7 +87,9 @@ export function* dryRunSteps(
     const { index, version, migrations: tried, sum } = yield* tryAll('early');
     const migrations = yield* withKeyActions(tried);
     const isReordered = isMeasuring(request) && canReorder(migrations);
-    const late = isReordered ? differences(sum, (yield* tryAll('late')).sum) : undefined;
+    const late = isReordered
+      ? differences(sum, (yield* tryAll({ lateAfter: tried })).sum)
+      : undefined;
     const { namespace } = request.manifest.manifest;
     return { index, namespace, version, migrations, bytesPerMs: BYTES_PER_MS, late };
   } finally {

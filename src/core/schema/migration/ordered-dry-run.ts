@@ -36,20 +36,24 @@ import type { LostColumns } from './checks/lost-columns.ts';
 import { omittedRules } from './column-change/omitted-rules.ts';
 import { changeOfStep } from './column-change/steps.ts';
 import type { LockOut } from './compatibility.ts';
-import { measuredChanges, measuring } from './dry-run-measures.ts';
-import { notReached, skipped } from './dry-run-results.ts';
+import { DryRunContracts } from './dry-run-contracts.ts';
+import { isMeasuring, measuredChanges, measuring } from './dry-run-measures.ts';
+import { nextInOrder, type Order } from './dry-run-order.ts';
+import { notReached, skipped, stallOf, summaryOf } from './dry-run-results.ts';
 import { FootprintWatch } from './footprint.ts';
 import { ActionCounter, tablesActedOn } from './foreign-keys/action-counter.ts';
 import { olderStatements } from './older-statements.ts';
 import { repeat } from './repeat.ts';
-import { meaningOf } from './schema-difference.ts';
-import { type AroundStatement, applyBatch, applyScript, prepare } from './schema-transaction.ts';
+import {
+  type AroundStatement,
+  applyBatch,
+  applyScript,
+  type MigrationContext,
+  prepare,
+} from './schema-transaction.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { tableFacts } from './table-facts.ts';
 import type { TableTracker } from './table-tracker.ts';
-
-/** Assumed replication speed in bytes per millisecond (20 MB/s). The report states this assumption. */
-export const BYTES_PER_MS = 20_000;
 
 const LATE = Symbol('late');
 
@@ -69,18 +73,12 @@ export interface DryRunPlatform extends Pick<EngineOptions, 'temporaryFile'> {
   ) => string | undefined;
 }
 
-/** Whether `contract` migrations (which remove what old code needs) run as early as allowed, or after all others. */
-export type Order = 'early' | 'late';
 /** A mutable report, filled in while the migration runs. */
 type Result = { -readonly [K in keyof MigrationDryRun]: MigrationDryRun[K] };
 
 export interface OrderResult extends Pick<DryRunReport, 'index' | 'version' | 'migrations'> {
   /** Final schema, row counts and failures as lines of text, to compare dry runs with different migration orders. */
   readonly sum: readonly string[];
-}
-
-export function isMeasuring({ withoutRows, withoutCounts }: DryRunRequest): boolean {
-  return !withoutRows && !withoutCounts;
 }
 
 /**
@@ -110,6 +108,7 @@ class OrderedDryRun {
   readonly #request: DryRunRequest;
   readonly #open: () => Connection;
   readonly #tried = new Map<string, MigrationDryRun>();
+  readonly #contracts: DryRunContracts;
   readonly #countsActions: boolean;
   #sql: InternalSql;
   #counter: ActionCounter | undefined;
@@ -135,6 +134,7 @@ class OrderedDryRun {
     this.#whyNotOnline = platform.whyNotOnline;
     this.#copy = copy;
     this.#request = request;
+    this.#contracts = new DryRunContracts(request, this.#tried);
     const beforeCommit = (): number => {
       this.#written = copy.writeSet.numbers.length;
       return 0;
@@ -204,8 +204,10 @@ class OrderedDryRun {
     let repeated: MigrationDryRun[] | undefined;
     const virtual = this.#request.withoutCounts ? undefined : new BrokenVirtualTables();
     virtual?.look(this.#sql);
-    for (let next = this.#next(order); next; next = this.#next(order)) {
+    const choose = () => nextInOrder(order, pending(manifest, this.#store.state()), tried);
+    for (let next = choose(); next; next = choose()) {
       yield;
+      this.#contracts.prepareFor(this.#store, next.name);
       const result = yield* this.#migration(next);
       const after = measure?.(this.#sql);
       const isMeasured = result.outcome !== 'skipped';
@@ -223,23 +225,13 @@ class OrderedDryRun {
         repeated = this.#tryRepeatable();
     }
     const migrations = [...tried.values(), ...notReached(manifest, this.#store.state(), tried)];
-    const sum = before?.catalog.objects.map(meaningOf) ?? [];
-    for (const [table, count] of before?.rows ?? []) sum.push(`${table}: ${count} rows`);
-    for (const { name, outcome, code } of migrations) {
-      if (outcome === 'failed') sum.push(`${name} fails with ${code}`);
-    }
+    const sum = summaryOf(before, migrations);
     const isComplete = migrations.every(({ outcome }) => outcome === 'applied');
     if (repeats && isComplete) repeated ??= this.#tryRepeatable();
     migrations.push(...(repeated ?? []));
     // A migration that was not tried might repair them.
     const reported = virtual && isComplete ? virtual.addTo(this.#sql, migrations) : migrations;
     return { migrations: reported, version: state.version, index, sum };
-  }
-
-  #next(order: Order): ManifestEntry | undefined {
-    const all = pending(this.#request.manifest, this.#store.state());
-    const due = all.filter(({ name }) => !this.#tried.has(name));
-    return order === 'early' ? due[0] : (due.find(inLine) ?? due[0]);
   }
 
   /**
@@ -317,10 +309,8 @@ class OrderedDryRun {
       result.footprint = watch.footprint();
       result.fingerprint = schemaFingerprint(this.#sql);
     }
-    const bytes = longest.pages * PAGE_SIZE_BYTES;
-    const stallMs = Math.ceil(longest.ms + bytes / BYTES_PER_MS);
-    if (longest.ms > stallLimit(step)) result.exceeds = 'stallMs';
-    if (bytes > this.#transactionBytes) result.exceeds = 'transactionBytes';
+    const { stallMs, exceeds } = stallOf(longest, stallLimit(step), this.#transactionBytes);
+    if (exceeds !== undefined) result.exceeds = exceeds;
     // Clients of version 0.3.0 refuse a migration whose estimate exceeds the limit, unless it can run online.
     const mayExceed = result.exceeds !== undefined || stallMs > stallLimit(step);
     return {
@@ -420,22 +410,29 @@ class OrderedDryRun {
     };
     sql.transaction(() => store.job(entry).attempt(''));
     prepare(sql.connection, script, step);
-    const { statements, pages } = sql.transaction(() =>
-      applyScript(
-        {
-          ...context,
-          entry: tried,
-          explains: true,
-          followsColumns: !this.#request.withoutCounts,
-          older,
-          beforeLockOut,
-          onEffects,
-          onStatement: watch?.inspect,
-        },
-        script,
-      ),
-    );
-    Object.assign(result, { statements, pages });
+    const onStatement = (statement: string): void => {
+      watch?.inspect(statement);
+      this.#contracts.inspect(sql, statement);
+    };
+    const watched: MigrationContext = {
+      ...context,
+      entry: tried,
+      explains: true,
+      followsColumns: !this.#request.withoutCounts,
+      older,
+      beforeLockOut,
+      onEffects,
+      onStatement,
+    };
+    try {
+      const { statements, pages } = sql.transaction(() => applyScript(watched, script));
+      Object.assign(result, { statements, pages });
+    } catch (error) {
+      // A seed that refers to existing rows fails without them, and has to wait all the same.
+      if (this.#request.withoutRows) result.follows = this.#contracts.conflicts(sql);
+      throw error;
+    }
+    result.follows = this.#contracts.conflicts(sql);
     return true;
   }
 

@@ -26,6 +26,7 @@ const CODES: Readonly<Record<Wait['obstacle'], string>> = {
   member: 'MIGRATION_BLOCKED',
   fence: 'UNSAFE_MIGRATION',
   'older-code': 'MIGRATION_BLOCKED',
+  contract: 'MIGRATION_BLOCKED',
   task: 'MIGRATION_BLOCKED',
   drift: 'DRIFT_DETECTED',
 };

@@ -6,6 +6,7 @@ import {
   isExpected,
   knownProgram,
   type NamespaceReport,
+  nextInLine,
   type Presence,
   Program,
   pending,
@@ -76,7 +77,9 @@ export function register(
   for (const program of manifests) {
     namespaces.push(report(sql, program, presence));
     digests[program.manifest.namespace] = program.digest;
-    if (storeParticipant(sql, participant, program, nowMs)) changed = true;
+    if (!storeParticipant(sql, participant, program, nowMs)) continue;
+    forgetAwaitedContract(new SchemaStore(sql, program.manifest.namespace), program);
+    changed = true;
   }
   storeAbilities(sql, participant.id, followsRenames, heartbeats);
   for (const program of manifests) {
@@ -91,6 +94,13 @@ export function register(
   if (dropGoneReleases(sql, presence)) changed = true;
   if (changed) SchemaStore.touch(sql);
   return { declaration: declaration.id, namespaces, changed };
+}
+
+/** Has the next migration judged again if it waits for a contract, which an instance that starts may have corrected. */
+function forgetAwaitedContract(store: SchemaStore, program: Program): void {
+  const next = nextInLine(program, store.state());
+  const job = next && store.job(next);
+  if (job?.attempts.breaks?.contract !== undefined) job.forgetBreaks();
 }
 
 /** Whether an instance is already recorded with these lists of migrations. */

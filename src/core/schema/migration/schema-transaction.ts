@@ -15,6 +15,7 @@ import { firstKeyword, splitStatements } from '../../../common/sql/index.ts';
 import type { Connection, DoubleQuotes, InternalSql } from '../../engine/index.ts';
 import { type BatchReport, type RangeChange, runBackfill, runStep } from './backfill.ts';
 import { type Catalog, type ForeignKey, readCatalog } from './catalog.ts';
+import { tablesWrittenBy } from './checks/contract-rows.ts';
 import { EmptiedColumns } from './checks/emptied-columns.ts';
 import { EmptiedIndexes } from './checks/emptied-indexes.ts';
 import {
@@ -73,6 +74,8 @@ export interface MigrationContext extends CompatibilityContext {
   readonly aroundStatement?: AroundStatement | undefined;
   /** Called with what the migration's statements have done, before it is recorded. */
   readonly onEffects?: ((tracker: TableTracker, cautions: readonly string[]) => void) | undefined;
+  /** Called after the statements with the tables whose rows they may have written, if any. Throwing aborts the migration. */
+  readonly onWrites?: ((sql: InternalSql, tables: readonly string[]) => void) | undefined;
   /** Whether to find out what the statements do not copy, for which each is compiled several times. */
   readonly followsColumns?: boolean | undefined;
   /** Called with the schemas before and after the migration's statements, and what these have not copied. */
@@ -166,6 +169,8 @@ export class SchemaTransaction {
   readonly #recreated: RecreatedInFunction | undefined;
   /** The statements with which a function has changed the schema so far. */
   readonly #ddl: string[] = [];
+  /** The tables for `onWrites`. */
+  readonly #written = new Set<string>();
   /** The migrations that this one must not undo. */
   readonly #overtaking: readonly LaterMigration[];
   readonly #fingerprint: string;
@@ -235,6 +240,7 @@ export class SchemaTransaction {
     this.context.onStatement?.(statement);
     if (this.context.prepared?.skips(statement)) return;
     this.#compatibility.inspect(statement);
+    this.#noteWrites(statement);
     this.#movedRowids?.prepareFor(statement);
     this.#emptiedIndexes?.prepareFor(statement);
     const { aroundStatement = DIRECTLY } = this.context;
@@ -259,6 +265,13 @@ export class SchemaTransaction {
     this.#emptiedIndexes?.prepareFor(statement);
     this.#keys.prepareFor(statement);
     this.#emptiedColumns.prepareFor(statement);
+    this.#noteWrites(statement);
+  }
+
+  #noteWrites(statement: string): void {
+    const { onWrites, store } = this.context;
+    if (onWrites === undefined) return;
+    for (const table of tablesWrittenBy(store.sql.connection, statement)) this.#written.add(table);
   }
 
   /** Returns what to add to the error of the function's latest statement, if anything. */
@@ -292,6 +305,7 @@ export class SchemaTransaction {
     const after = isDefining ? readCatalog(store.sql, this.#script?.names) : this.#before;
     if (this.#script === undefined) this.#keys.guesses.checkFunction(after);
     compatibility.judge(after, request.change !== undefined);
+    if (this.#written.size > 0) this.context.onWrites?.(store.sql, [...this.#written]);
     const { entry, renames, cautions, step } = compatibility;
     refuseUndoingLater(
       this.context,

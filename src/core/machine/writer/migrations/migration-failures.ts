@@ -28,7 +28,8 @@ export class BreaksOlderCode extends QuorateError {
   readonly broken: BrokenCode;
 
   constructor(migration: string, broken: BrokenCode, wait?: Wait) {
-    const why = `${migration} cannot be applied yet, because older code would break: ${broken.why}`;
+    const cause = broken.contract ? broken.why : `older code would break: ${broken.why}`;
+    const why = `${migration} cannot be applied yet, because ${cause}`;
     const { code, message } = wait ? waitError(wait) : { code: 'MIGRATION_BLOCKED', message: why };
     super(code, message);
     this.broken = broken;

@@ -132,6 +132,7 @@ export class SchemaParticipants {
       members: members.known,
       judges: true,
       runsOnline: true,
+      followsContracts: true,
       templates: this.templatesToShow(database, rights),
     };
   }
