@@ -389,12 +389,12 @@ const SURROUNDINGS = {
     },
     after: `${NOTE} await orm.em.fork().insert('Note', NOTE); await database.close();`,
   },
-  'kysely-better-auth': besideSetUp(
-    'kysely',
-    `import { getMigrations } from 'better-auth/db/migration';
+  'kysely-better-auth': {
+    files: projectOf('kysely'),
+    after: `import { getMigrations } from 'better-auth/db/migration';
     await database.executeMultiple(await (await getMigrations(auth.options)).compileMigrations());
-    ${SIGN_UP}`,
-  ),
+    ${SIGN_UP} await database.close();`,
+  },
   knex: setUp('knex', "await transaction((trx) => trx('note').insert(NOTE));"),
   'knex-objection': besideSetUp(
     'knex',
