@@ -84,10 +84,3 @@ test.each([0, 1])(
     expect(trace).toContain('returns with an empty disk');
   },
 );
-
-test('a spare that waits for silent members does not count that time as contact with the leader', async () => {
-  const lines: string[] = [];
-  const trace = (line: string): number => lines.push(line);
-  await runSeed({ ...platform, seed: 155000146, hours: 0.01, profileName: 'spares', trace });
-  expect(lines.join('\n')).toMatch(/one-way-host.*one-way-host node-3/s);
-});

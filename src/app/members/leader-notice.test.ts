@@ -1,4 +1,5 @@
 import { afterEach, expect, test, vi } from 'vitest';
+import { answering, stateOf, MEMBERS as VOTERS } from '../../../test/support/health/answers.ts';
 import { Notice } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import type { NodeStatus } from '../../core/node/index.ts';
@@ -106,3 +107,32 @@ test('problems that waiting does not solve are reported at once', async () => {
     ),
   ]);
 });
+
+test.each([
+  { waitedMs: 10, stillAnswers: false, contacts: 1 },
+  { waitedMs: 3_000, stillAnswers: true, contacts: 1 },
+  { waitedMs: 3_000, stillAnswers: false, contacts: 0 },
+])(
+  'a spare that waits for a silent member does not count that time as contact with the leader: %o',
+  async ({ waitedMs, stillAnswers, contacts }) => {
+    const now = vi.spyOn(systemClock, 'now').mockReturnValue(1_000);
+    const members = [...VOTERS, { id: 4n, address: '127.0.0.1:9004', role: 'spare' } as const];
+    const answers = new Map([answering(1n, { members }), answering(2n, { members })]);
+    const spareReachedLeader = vi.fn();
+    const notice = new LeaderNotice({
+      clock: systemClock,
+      notice: new Notice(systemClock, () => undefined),
+      servers: [],
+      ask: async () => (stillAnswers ? answers : new Map()),
+      askMembers: async () => {
+        now.mockReturnValue(1_000 + waitedMs);
+        return { members, answers };
+      },
+      node: { ...NODE, spareReachedLeader },
+      otherClusters: () => undefined,
+    });
+    const status = stateOf(4n, { members, memberRole: 'spare', leader: undefined });
+    await notice.check(status as unknown as NodeStatus, 60_000);
+    expect(spareReachedLeader).toHaveBeenCalledTimes(contacts);
+  },
+);
