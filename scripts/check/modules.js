@@ -4,7 +4,7 @@
 // - The layers common and core do not know what is built on them, and only app, backups and host use core (S13).
 // - In src/, only tests import from test/, proof/ or bench/.
 // - Pure modules use no await, clock, timer, randomness, process or I/O.
-// - Each file in a `compat` folder says what it serves (docs/architecture.md#code-for-earlier-releases).
+// - Each file in a folder `dqlite` or `stored` says what it serves (docs/architecture.md#code-for-earlier-releases).
 // - No file is longer than 700 lines.
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, posix, relative, sep } from 'node:path';
@@ -21,7 +21,16 @@ const LINES_MAX = 700;
 /** A file of the core that is longer than this must say why: "The file is long because …". */
 const CORE_LINES = 450;
 const MODULE_ENTRY_POINTS = ['index.ts', 'public.ts'];
-const SERVES = /^[/ ]\* Serves ((stored data|old programs|mixed clusters|C dqlite)(, | and )?)+: /m;
+/** The folders that mirror their module, with the words that begin a comment in each of their files. */
+const MIRRORS = new Map([
+  ['dqlite', 'Serves C dqlite: '],
+  ['stored', 'Serves stored data: '],
+  ['compat', 'Serves '],
+]);
+/** dqlite's protocol is Quorate's own too, so this folder is an ordinary part of its module. */
+const PROTOCOL_FOLDER = 'wire/dqlite';
+const mirrorOf = (module, folder) =>
+  `${module}/${folder}` === PROTOCOL_FOLDER ? undefined : MIRRORS.get(folder);
 const errors = [];
 const escapes = [];
 /** Imports of each file. */
@@ -130,16 +139,16 @@ function checkImports(file, module, text) {
 
 /**
  * Returns the part of a module to which a file belongs: its folder, or the file itself at the top of the module. The
- * folder `compat` mirrors the module, so `compat/links/` belongs to `links/`.
+ * folders `dqlite` and `stored` mirror the module, so `dqlite/links/` belongs to `links/`.
  */
-function partOf([first, ...rest]) {
-  if (first === 'compat') return partOf(rest);
+function partOf(module, [first, ...rest]) {
+  if (mirrorOf(module, first) !== undefined) return partOf(module, rest);
   return rest.length > 0 ? `${first}/` : first.replace(/\.tsx?$/, '');
 }
 
 /** Files at the top of a module that no part needs may import everything in it. */
 function checkInside(file, module, from, to) {
-  const [here, there] = [partOf(from), partOf(to)];
+  const [here, there] = [partOf(module, from), partOf(module, to)];
   const allowed = inside[module]?.[here];
   if (here === there) return;
   if (allowed === undefined) {
@@ -188,8 +197,9 @@ for (const path of ['src', 'proof', 'bench'].flatMap((name) => sourceFiles(join(
   if (file.startsWith('src/core') && lines > CORE_LINES && !/\blong because\b/i.test(text)) {
     errors.push(`${file}: longer than ${CORE_LINES} lines, and does not say "long because …"`);
   }
-  if (rest[0] === 'compat' && !SERVES.test(text)) {
-    errors.push(`${file}: needs a comment such as "Serves stored data: …" (docs/architecture.md)`);
+  const serves = mirrorOf(module, rest[0]);
+  if (serves !== undefined && !text.includes(`* ${serves}`)) {
+    errors.push(`${file}: needs a comment that begins with "${serves}" (docs/architecture.md)`);
   }
   if (rest.length === 0) {
     if (!entryPoints.includes(module)) errors.push(`${file}: not an entry point of the package`);
