@@ -1,18 +1,46 @@
 import { expect, it } from 'vitest';
 import { SlotArena } from './slot-arena.ts';
 
-it('only slots allocated since the checkpoint began make the arena full', () => {
-  const arena = new SlotArena({ memoryBytes: 2 ** 20 });
-  const take = (count: number): void => {
-    for (let i = 0; i < count; i++) arena.allocate(1);
-  };
-  take(1_000);
-  expect([arena.isLowOnMemory, arena.mustBlockWriters]).toEqual([true, false]);
+/*
+ * 1 MiB is 256 pages, of which a third is cache. That leaves 170 slots: 113 for the time between checkpoints, and 57 for
+ * the writes that arrive during one.
+ */
+const MEMORY_BYTES = 2 ** 20;
+const SLOTS_DURING_CHECKPOINT = 57;
+/** A transaction that is far larger than the memory. */
+const LARGE_TRANSACTION_SLOTS = 1_000;
+
+function allocate(arena: SlotArena, slots: number): void {
+  for (let i = 0; i < slots; i++) arena.allocate(1);
+}
+
+function afterLargeTransaction(): SlotArena {
+  const arena = new SlotArena({ memoryBytes: MEMORY_BYTES });
+  allocate(arena, LARGE_TRANSACTION_SLOTS);
+  return arena;
+}
+
+it('a large transaction makes memory short, but blocks no writer before a checkpoint begins', () => {
+  const arena = afterLargeTransaction();
+  expect(arena.isLowOnMemory).toBe(true);
+  expect(arena.mustBlockWriters).toBe(false);
+});
+
+it('writers wait only for the slots that were allocated since the checkpoint began', () => {
+  const arena = afterLargeTransaction();
   arena.beginCheckpoint();
-  take(50);
-  expect([arena.mustBlockWriters, arena.isExceeded]).toEqual([false, true]);
-  take(10);
+  allocate(arena, SLOTS_DURING_CHECKPOINT - 1);
+  expect(arena.mustBlockWriters).toBe(false);
+  allocate(arena, 1);
   expect(arena.mustBlockWriters).toBe(true);
   arena.endCheckpoint();
-  expect([arena.mustBlockWriters, arena.isExceeded]).toEqual([false, false]);
+  expect(arena.mustBlockWriters).toBe(false);
+});
+
+it("a follower's limit also counts the slots from before the checkpoint, until that ends", () => {
+  const arena = afterLargeTransaction();
+  arena.beginCheckpoint();
+  expect(arena.isExceeded).toBe(true);
+  arena.endCheckpoint();
+  expect(arena.isExceeded).toBe(false);
 });

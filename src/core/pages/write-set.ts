@@ -11,6 +11,11 @@ export interface WriteMemory {
   free(slot: number): void;
 }
 
+/** A pin that can hold the write lock. */
+interface Writer {
+  writes: boolean;
+}
+
 /**
  * Pages that the running write transaction has written and not committed. Only the writer sees them. If SQLite writes a
  * page several times, as when its cache spills, only the newest copy is kept.
@@ -21,6 +26,8 @@ export class WriteSet {
   #numbers: number[] = [];
   #pages = 0;
   #floor = 0;
+  /** The holder of the write lock; undefined = no write transaction is running. Only this class sets it. */
+  writer: Writer | undefined;
 
   constructor(arena: WriteMemory) {
     this.#arena = arena;
@@ -39,6 +46,27 @@ export class WriteSet {
   /** Smallest size in pages that the database had in this transaction. Later pages are empty unless written again. */
   get floor(): number {
     return this.#floor;
+  }
+
+  /** Gives the write lock to `writer`, for a transaction on a database of `pages` pages. */
+  lock(writer: Writer, pages: number): void {
+    this.writer = writer;
+    writer.writes = true;
+    this.begin(pages);
+  }
+
+  /** Releases the write lock and drops uncommitted pages. Returns false, and does nothing, unless `writer` has the lock. */
+  unlock(writer: Writer): boolean {
+    if (this.writer !== writer) return false;
+    if (this.#numbers.length > 0) this.discard();
+    this.writer.writes = false;
+    this.writer = undefined;
+    return true;
+  }
+
+  /** Whether a commit would change a database that has `pages` pages: by writing, by growing or by truncating. */
+  changes(pages: number): boolean {
+    return this.#numbers.length > 0 || this.#pages !== pages || this.#floor !== pages;
   }
 
   /** Returns the memory slot that holds the transaction's copy of a page; ABSENT = it has not written that page. */
