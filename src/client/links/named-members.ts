@@ -1,4 +1,4 @@
-import { type NodeId, setNewest } from '../../common/base/index.ts';
+import { BoundedCache, type NodeId } from '../../common/base/index.ts';
 import type { LinkMember } from './link.ts';
 
 const NAMED_MAX = 256;
@@ -8,10 +8,10 @@ const NAMED_MAX = 256;
  * may lead to another node, as 127.0.0.1:9001 does at the near end of a tunnel.
  */
 export class NamedMembers {
-  readonly #ids = new Map<string, NodeId>();
+  readonly #ids = new BoundedCache<string, NodeId>(NAMED_MAX);
 
   note({ id, address }: LinkMember): void {
-    if (id !== 0n) setNewest(this.#ids, address, id, NAMED_MAX);
+    if (id !== 0n) this.#ids.set(address, id);
   }
 
   /** Returns the member that should answer at an address, if the node `id` answers there in its place. */
@@ -22,6 +22,6 @@ export class NamedMembers {
   }
 
   includes(id: NodeId): boolean {
-    return [...this.#ids.values()].includes(id);
+    return this.#ids.entries().some(([, named]) => named === id);
   }
 }

@@ -5,7 +5,10 @@ export function addToCount<K>(counts: Map<K, number>, key: K, change: number): v
   else counts.set(key, count);
 }
 
-/** Sets a key and makes it the newest. If the map then has more than `sizeMax` keys, the oldest is removed. */
+/**
+ * Sets a key and makes it the newest. If the map then has more than `sizeMax` keys, the oldest is removed. This is for a
+ * record of the latest events, in which reading an entry must not keep it alive. For a cache, use `BoundedCache`.
+ */
 export function setNewest<K, V>(map: Map<K, V>, key: K, value: V, sizeMax: number): void {
   map.delete(key);
   map.set(key, value);

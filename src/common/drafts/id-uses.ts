@@ -1,4 +1,4 @@
-import { setNewest } from '../base/index.ts';
+import { BoundedCache } from '../base/index.ts';
 import { foldCase } from '../sql/index.ts';
 import type { WantedIds } from './ticket.ts';
 
@@ -35,7 +35,7 @@ type Use = readonly Readonly<InsertedRows>[];
  * of that table alone. One that begins with `audit` asks for nothing yet, since an id that nobody reads cannot conflict.
  */
 export class IdUses {
-  readonly #recent = new Map<string, readonly Use[] | 'no-sequence'>();
+  readonly #recent = new BoundedCache<string, readonly Use[] | 'no-sequence'>(TABLES_MAX);
 
   /** `inserted` is in the order of the first INSERT into each table. */
   record(database: string, inserted: readonly InsertedRows[], isConflict: boolean): void {
@@ -46,13 +46,13 @@ export class IdUses {
       if (known === 'no-sequence' && !(isConflict && own.isRead)) continue;
       const use = [own, ...inserted.slice(at + 1).filter(({ isRead }) => isRead)];
       const earlier = typeof known === 'object' ? known : [];
-      setNewest(this.#recent, key, withinLimit([...earlier, use]), TABLES_MAX);
+      this.#recent.set(key, withinLimit([...earlier, use]));
     }
   }
 
   /** Call this if a table has no AUTOINCREMENT. */
   noteNoSequence(database: string, table: string): void {
-    setNewest(this.#recent, keyOf(database, table), 'no-sequence', TABLES_MAX);
+    this.#recent.set(keyOf(database, table), 'no-sequence');
   }
 
   /** Returns what to ask for before an INSERT into this table; undefined = no ticket. */

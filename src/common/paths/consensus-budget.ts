@@ -1,4 +1,4 @@
-import { type Clock, setNewest } from '../base/index.ts';
+import { BoundedCache, type Clock } from '../base/index.ts';
 
 /**
  * For how long the reads of clients on sockets may hold the consensus thread, whose heartbeats and commits wait for them
@@ -41,7 +41,7 @@ export class ConsensusBudget {
   readonly #clock: Pick<Clock, 'now' | 'after'>;
   readonly #load: NodeLoad;
   /** How long each SQL text is expected to take. */
-  readonly #expected = new Map<string, { ms: number }>();
+  readonly #expected = new BoundedCache<string, { ms: number }>(STATEMENTS_MAX);
   #spentMs = 0;
   #refusedAt = Number.NEGATIVE_INFINITY;
   #seenIndex = 0;
@@ -78,7 +78,7 @@ export class ConsensusBudget {
     const ms = this.#clock.now() - beganAt;
     // One slow run says little, since the thread may have lost its CPU. The first run also compiles the statement.
     const believedMs = Math.min(ms, 2 * Math.max(known?.ms ?? 0, quickReadMs / 4));
-    if (known === undefined) setNewest(this.#expected, sql, { ms: believedMs }, STATEMENTS_MAX);
+    if (known === undefined) this.#expected.set(sql, { ms: believedMs });
     else known.ms = believedMs;
     if (!isQuick || ms > quickReadMs) this.#spend(Math.min(ms, readMs));
     return result;

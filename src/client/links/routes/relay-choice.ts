@@ -1,4 +1,4 @@
-import { sameAddress, setNewest } from '../../../common/base/index.ts';
+import { BoundedCache, sameAddress } from '../../../common/base/index.ts';
 import { ExtensionLink } from '../extension-link.ts';
 import type { Link } from '../link.ts';
 
@@ -19,7 +19,7 @@ export function isForwarded(link: Link): link is ExtensionLink {
 export class RelayChoice {
   readonly #configured: readonly string[];
   readonly #linkTo: (address: string) => Link | undefined;
-  readonly #met = new Map<string, Met>();
+  readonly #met = new BoundedCache<string, Met>(MET_MAX);
 
   /** `configured` are the servers that the user has named. `linkTo` returns the open connection to an address. */
   constructor(configured: readonly string[], linkTo: (address: string) => Link | undefined) {
@@ -31,7 +31,7 @@ export class RelayChoice {
   met(link: Link): void {
     // During an upgrade, the next node behind a load balancer may relay although this one does not.
     const mayRelay = link.canRelay === true || isForwarded(link);
-    setNewest(this.#met, link.address, { mayRelay, isForwarded: isForwarded(link) }, MET_MAX);
+    this.#met.set(link.address, { mayRelay, isForwarded: isForwarded(link) });
   }
 
   /** Whether the next connection to this address may reach another node than the last one. */
@@ -41,11 +41,12 @@ export class RelayChoice {
 
   /** Returns the addresses at which to ask for a relay to a member, the most promising first. */
   relaysTo(member: string, avoid: string | undefined, hasDirectFailed: boolean): readonly string[] {
-    const able = [...this.#met].filter(([, { mayRelay }]) => mayRelay).map(([address]) => address);
+    const met = new Map(this.#met.entries());
+    const able = [...met].filter(([, { mayRelay }]) => mayRelay).map(([address]) => address);
     // A server that is merely slow to accept must not cause handshakes at all the others.
     const isUrgent = hasDirectFailed || !this.#configured.includes(member);
-    const triesUnknown = isUrgent && (able.length > 0 || this.#met.size === 0);
-    const unknown = triesUnknown ? this.#configured.filter((each) => !this.#met.has(each)) : [];
+    const triesUnknown = isUrgent && (able.length > 0 || met.size === 0);
+    const unknown = triesUnknown ? this.#configured.filter((each) => !met.has(each)) : [];
     const answering = able.filter((each) => this.#answers(each));
     return [...new Set([...answering, ...unknown, ...able])].filter(
       (each) => this.isForwarded(each) || (!sameAddress(each, member) && each !== avoid),
@@ -59,7 +60,8 @@ export class RelayChoice {
 
   /** Returns why the nodes that have answered are no relays; '' if one is, or none has answered. */
   whyNone(): string {
-    if (this.#met.size === 0 || [...this.#met.values()].some(({ mayRelay }) => mayRelay)) return '';
+    const met = this.#met.entries();
+    if (met.length === 0 || met.some(([, { mayRelay }]) => mayRelay)) return '';
     return 'the nodes that it reaches cannot relay connections, because they run C dqlite or a release of Quorate up to 0.6.0';
   }
 }

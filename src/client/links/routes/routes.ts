@@ -1,11 +1,11 @@
 import {
+  BoundedCache,
   type Clock,
   hangUp,
   LIMITS,
   messageOf,
   type Network,
   sameAddress,
-  setNewest,
 } from '../../../common/base/index.ts';
 import { relayHandshake } from '../../../common/wire/index.ts';
 import { closedError } from '../../call-errors.ts';
@@ -15,6 +15,11 @@ import { firstRoute, type Route } from './route-race.ts';
 
 const FAILURES_MAX = 256;
 
+interface Failure {
+  readonly at: number;
+  readonly reason: string;
+}
+
 /** Opens connections to members: directly if possible, and otherwise through a node that relays them. */
 export class Routes implements Dialler {
   readonly clock: Clock;
@@ -22,7 +27,7 @@ export class Routes implements Dialler {
   readonly #network: Pick<Network, 'dial'>;
   readonly #token: string | undefined;
   /** The last failure of each relay for each member, by "MEMBER RELAY". */
-  readonly #failures = new Map<string, { readonly at: number; readonly reason: string }>();
+  readonly #failures = new BoundedCache<string, Failure>(FAILURES_MAX);
   readonly #closing = new AbortController();
 
   constructor(network: Pick<Network, 'dial'>, clock: Clock, choice: RelayChoice, token?: string) {
@@ -65,7 +70,7 @@ export class Routes implements Dialler {
       return { connection, relay: { address, id } };
     } catch (error) {
       const failure = { at: this.clock.now(), reason: messageOf(error) };
-      if (!signal.aborted) setNewest(this.#failures, key, failure, FAILURES_MAX);
+      if (!signal.aborted) this.#failures.set(key, failure);
       throw error;
     }
   }
@@ -76,7 +81,7 @@ export class Routes implements Dialler {
 
   /** Returns why no relay has led to a member; '' = none was asked. */
   whyNotRelayed(member: string): string {
-    const reasons = [...this.#failures].flatMap(([key, { reason }]) => {
+    const reasons = this.#failures.entries().flatMap(([key, { reason }]) => {
       const [wanted, relay] = key.split(' ');
       return sameAddress(wanted, member) ? `through ${relay}: ${reason}` : [];
     });
