@@ -1,3 +1,8 @@
+/*
+ * A migration can be interrupted through no fault of its own. Its transaction is then rolled back, so it cannot record
+ * what has happened. The database remembers that in memory, and the next schema request records it with these functions.
+ * In both cases the attempt does not count towards the number after which a migration is given up.
+ */
 import { control, SchemaStore } from '../../../schema/index.ts';
 import { note } from './migration-failures.ts';
 import { type SchemaWork, write } from './schema-work.ts';
@@ -11,9 +16,8 @@ export function holdIfCancelled(work: SchemaWork): void {
     if (!SchemaStore.exist(sql)) return;
     const store = new SchemaStore(sql, namespace);
     const entry = SchemaStore.program(sql, manifest)?.entry(name);
-    // The cancellation may have come too late.
-    if (entry === undefined || store.named(name) !== undefined) return;
-    store.job(entry).cancelled();
+    if (entry === undefined || isApplied(store, name)) return;
+    store.job(entry).discountAttempt();
     const decision = { by: 'quorate cancel', reason: `${name} was cancelled` };
     const hold = { op: 'control', action: 'hold', value: '', namespace, ...decision } as const;
     control(store, hold, participants.presence(), state.clock.wallMs());
@@ -22,12 +26,17 @@ export function holdIfCancelled(work: SchemaWork): void {
   database.cancelledMigration = undefined;
 }
 
-/** Takes back the attempt of a migration that was rolled back through no fault of its own. */
+/** Discounts the attempt of a migration that was rolled back because another statement crashed SQLite (M40). */
 export function excuseIfDisplaced(work: SchemaWork): void {
   const claim = work.database.displacedMigration;
   if (claim === undefined) return;
   work.database.displacedMigration = undefined;
   note(work, claim, (store, entry) => {
-    if (store.named(entry.name) === undefined) store.job(entry).cancelled();
+    if (!isApplied(store, entry.name)) store.job(entry).discountAttempt();
   });
+}
+
+/** An interruption may come too late, when the migration has already committed. */
+function isApplied(store: SchemaStore, name: string): boolean {
+  return store.named(name) !== undefined;
 }

@@ -138,7 +138,7 @@ function migrateAtOnce(work: SchemaWork, request: Request): object {
         undefined
       )
         return false;
-      job.cancelled();
+      job.discountAttempt();
       job.beginOnline();
       return true;
     });
