@@ -153,10 +153,8 @@ describe('wrong use ends with 2, says what is wrong, and prints the usage', () =
     [['migrate', 'up', '-m', 'm', '--phase', 'contract'], '--phase must be expand or all'],
     [['migrate', 'up', '-m', 'm', '--timeout', '0'], '--timeout must be a whole number'],
     [['migrate', 'up', '-m', 'm', '--format', 'x'], '--format must be one of'],
-    [['migrate', 'wait', '--to', '1', '--ready'], '--finalized cannot be combined'],
-    [['migrate', 'wait', '--ready', '-d', 'a'], '--migrations is required'],
-    [['migrate', 'wait', '--finalized', '-d', 'a'], '--servers is required'],
-    [['migrate', 'preflight', '-d', 'a'], '--migrations is required'],
+    [['migrate', 'wait', '-d', 'a'], 'there is no command "migrate wait"'],
+    [['migrate', 'check', '-d', 'a'], '--migrations is required'],
     [['migrate', 'verify', '-s', '127.0.0.1:9001'], '--database is required'],
   ])('%j', async (args, message) => {
     const { code, stdout, stderr } = await quorate(args);

@@ -81,7 +81,7 @@ test('a view dropped by a contract is recreated by a serving instance if the one
     expect(await serving.database.query('select * from v')).toEqual([]);
   }));
 
-test('an instance waits for its triggers and views while an operator holds them, or the leader is too old for them', () =>
+test('an instance waits for its triggers and views while an operator holds them', () =>
   story(63, async (world) => {
     const operator = new Copy(world, 'a', R1);
     await operator.schema.ready();
@@ -91,27 +91,11 @@ test('an instance waits for its triggers and views while an operator holds them,
     await until(world, 'the hold', () => copy.count('waiting') > 0);
     await world.sleep(5_000);
     expect(copy.count('serving')).toBe(0);
-    const unknown = new QuorateError('SCHEMA_BAD_REQUEST', 'there is no operation "repeat"');
-    const { ask } = SchemaClient.prototype;
-    const old = vi.spyOn(SchemaClient.prototype, 'ask').mockImplementation(function (
-      this: SchemaClient,
-      ...question
-    ) {
-      return question[0].op === 'repeat' ? Promise.reject(unknown) : ask.apply(this, question);
-    });
-    try {
-      await operator.schema.release();
-      await until(world, 'the old leader', () => copy.count('waiting') > 1);
-      await world.sleep(5_000);
-      expect(copy.count('serving')).toBe(0);
-    } finally {
-      old.mockRestore();
-    }
+    await operator.schema.release();
     await copy.schema.ready();
     expect(await copy.database.query('select * from v')).toEqual([]);
     expect(copy.events.filter(({ kind }) => kind === 'waiting')).toMatchObject([
       { reason: expect.stringMatching(/an operator has put all migrations on hold \(lunch\)/) },
-      { reason: expect.stringMatching(/cannot apply repeatable SQL/) },
     ]);
   }));
 

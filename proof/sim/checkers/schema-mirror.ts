@@ -104,7 +104,7 @@ export class SchemaMirror {
 
   #migrations() {
     const members = this.#rows(
-      "select id, kind, manifest, state, release, x ->> 'followsRenames' from __quorate_schema_member where ns = 'app'",
+      "select id, kind, manifest, state, release from __quorate_schema_member where ns = 'app'",
     );
     const jobs = this.#rows(
       "select name, attempts, after_key from __quorate_schema_job where ns = 'app'",
@@ -125,13 +125,12 @@ export class SchemaMirror {
         chain: String(chain),
         run: String(run),
       })),
-      members: members.map(([id, kind, manifest, state, release, follows]) => ({
+      members: members.map(([id, kind, manifest, state, release]) => ({
         id: String(id),
         kind: String(kind),
         manifest: String(manifest),
         state: String(state),
         release: String(release),
-        looksOlder: follows === null,
       })),
       manifests: this.#knowledge(),
       jobs: jobs.map(([name, attempts, after]) => ({

@@ -31,8 +31,6 @@ export interface ViewMember {
   readonly state: string;
   /** Differs at each start of a participant of the simulator. */
   readonly release: string;
-  /** True if the participant has only registered with leaders that do not store whether it follows renamed tables. */
-  readonly looksOlder?: boolean;
 }
 
 export interface ViewJob {

@@ -311,24 +311,12 @@ export class SchemaUpgrades implements Workload {
       const isHarmless = next?.auto !== undefined && !JUDGED_BREAKING.has(next.name);
       const isSurvived =
         next?.kind === 'expand' || next?.kind === 'data' || next?.renames || isHarmless;
-      const renamesTable = next?.renames && definitionOf(next.name)?.includes(' rename to ');
-      if (renamesTable && this.#hasSilentOlderClient(view)) continue;
       if (isSurvived) return `${id} could apply ${next.name}`;
       const { entries } = copy.release.migrations.program.manifest;
       const fits = misfit(entries, view.state, appliedOf(view)) === undefined;
       if (fits && !copy.serving) return `${id} fits (${copy.release.name}) and does not serve`;
     }
     return undefined;
-  }
-
-  /** An instance that crashed before any upgraded leader heard from it may be an earlier client. A rename waits for it. */
-  #hasSilentOlderClient({ members }: SchemaView): boolean {
-    return members.some(({ id, state, looksOlder }) => {
-      const place = this.#places.find((each) => each.id === id);
-      // The edited release is refused, so it leaves the registration of its predecessor in place.
-      const isGone = place?.copy === undefined || place.copy.release === EDITED_RELEASE;
-      return looksOlder === true && state === 'active' && isGone;
-    });
   }
 
   #unfinished(): string | undefined {

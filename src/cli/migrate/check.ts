@@ -28,7 +28,7 @@ import { waitJson, waitLines } from './display/wait.ts';
 import { changedSince } from './since.ts';
 import { declaredMigrations, SOURCE_OPTIONS } from './source.ts';
 
-export const EXIT = { fine: 0, waits: 3, bad: 4 } as const;
+const EXIT = { fine: 0, waits: 3, bad: 4 } as const;
 const PROBE_MS = 2000;
 /** Timeout for the first request, which finds out whether the cluster answers at all. */
 const ANSWER_MS = 10_000;
@@ -75,7 +75,7 @@ async function runCheck(given: CommandInput): Promise<number> {
   return await (input.has('servers') ? check(input) : checkSql(input));
 }
 
-export async function checkSql(input: CommandInput): Promise<number> {
+async function checkSql(input: CommandInput): Promise<number> {
   const since = input.text('since');
   const lists = await declaredMigrations(input);
   const only: ReadonlySet<string>[] = [];
@@ -88,7 +88,7 @@ export async function checkSql(input: CommandInput): Promise<number> {
   return findings.some(({ level }) => level === 'error') ? EXIT.bad : 0;
 }
 
-export async function check(input: CommandInput): Promise<number> {
+async function check(input: CommandInput): Promise<number> {
   const migrations = await declaredMigrations(input);
   const dryRun = input.has('dry-run');
   const timeoutMs = input.quantity('timeout');

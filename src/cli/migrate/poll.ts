@@ -9,7 +9,7 @@ import { waitJson } from './display/wait.ts';
 
 export type PollOutcome = 'reached' | 'timeout' | 'blocked' | 'failed' | 'interrupted';
 
-/** Exit codes of `up`, `wait` and `preflight`. Like every command, they also use 1 (error) and 2 (wrong use). */
+/** Exit codes of `up`. Like every command, it also uses 1 (error) and 2 (wrong use). */
 export const EXIT: Readonly<Record<PollOutcome, number>> = {
   reached: 0,
   timeout: 2,

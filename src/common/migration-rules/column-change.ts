@@ -49,30 +49,6 @@ export function changeObjectName({ table, fresh }: ColumnChange, suffix?: string
   return CHANGE_PREFIX + parts.join('_');
 }
 
-/**
- * Returns why a column change may not begin: a member runs an older version of Quorate, which could not continue the
- * change if it became the leader, hangs, or has not been reached. C dqlite is no obstacle: it applies no migrations.
- */
-export function whyChangeWaits(migration: string, presence: Presence): string | undefined {
-  const { members, unfenced, withoutOldNames, hanging } = presence;
-  // Exact column changes came with the same version as the old names of renames.
-  const others = new Set(
-    [...unfenced].flatMap(([id, make]) =>
-      make === 'unknown' || hanging?.has(id) ? [] : members?.get(id),
-    ),
-  );
-  const earlier = withoutOldNames.filter((address) => !others.has(address));
-  return earlier.length === 0 ? undefined : upgradeFirst(migration, earlier.join(', '));
-}
-
-/** Returns the message for a column change that waits for `members` to be upgraded. */
-export function upgradeFirst(migration: string, members: string): string {
-  return (
-    `${migration} is waiting for ${members}, which may run a version of Quorate that is too old for column changes: ` +
-    'make sure that all members are upgraded and running'
-  );
-}
-
 const FORM =
   'the change must have the form TABLE.COLUMN to NEW_COLUMN TYPE, as in "user.full_name to name text not null". ' +
   'If the values differ, add a "set" clause that computes each column from the other: ' +

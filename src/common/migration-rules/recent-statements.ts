@@ -1,20 +1,8 @@
 /** Longest statement, in characters and without its values, that migrations are checked against. */
 export const STATEMENT_MAX = 1_000_000;
-/** Longest statement that older releases of Quorate accept in a request. */
-const SHORT_MAX = 8192;
 /** How much is remembered of one release. */
 const RECENT_MAX = 1000;
 const RECENT_CHARACTERS_MAX = 2 * STATEMENT_MAX;
-
-/** Splits a list of statements for a message. The long ones travel in a field of their own, which older nodes ignore. */
-export function splitByLength<T extends { readonly sql: string }>(
-  statements: readonly T[],
-): { readonly short: readonly T[]; readonly long: readonly T[] } {
-  return {
-    short: statements.filter(({ sql }) => sql.length <= SHORT_MAX),
-    long: statements.filter(({ sql }) => sql.length > SHORT_MAX),
-  };
-}
 
 /** The most recently used statements of a release, each with a value such as the time of its last use. */
 export class RecentStatements<T> {

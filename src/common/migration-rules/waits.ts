@@ -28,10 +28,8 @@ export interface Presence {
   readonly unfenced: ReadonlyMap<string, 'c' | 'silent' | 'unknown'>;
   /** Addresses of the members that are not known to serve the old names of renamed tables and columns. */
   readonly withoutOldNames: readonly string[];
-  /** Whether the leader is known to judge migrations without a stated kind. Older versions take them for breaking. */
+  /** Whether a leader has answered. Only it judges migrations without a stated kind, which otherwise count as breaking. */
   readonly judges?: boolean | undefined;
-  /** Ids of the silent members that ran Quorate when they last answered. */
-  readonly hanging?: ReadonlySet<string> | undefined;
   /** Time of the leader's clock, in ms since 1970; undefined = unknown. */
   readonly nowMs: number | undefined;
   /** Time since the leader's last contact with a participant, in ms; undefined = unknown. */
@@ -49,10 +47,8 @@ export interface KnownMember {
    * 'unknown': not reached, nor known to the others as Quorate.
    */
   readonly make: 'quorate' | 'c' | 'silent' | 'unknown';
-  /** Whether the member serves older code the old names of renamed tables and columns. Older leaders do not say. */
+  /** Whether the member serves older code the old names of renamed tables and columns. */
   readonly oldNames?: boolean | undefined;
-  /** True for a silent member that ran Quorate when it last answered, and so probably only hangs. */
-  readonly wasQuorate?: boolean | undefined;
 }
 
 /** `members` is undefined if the cluster's members are unknown. */
@@ -69,7 +65,6 @@ export function presenceOf(
     withoutOldNames: members?.flatMap((each) => (each.oldNames ? [] : each.address)) ?? [
       'the leader',
     ],
-    hanging: new Set(members?.flatMap(({ id, wasQuorate }) => (wasQuorate ? id : []))),
     nowMs,
     silentMs,
   };
@@ -209,7 +204,7 @@ function whyBreaking(
   const { breaks } = attemptsAt(jobs.get(entry.name), entry);
   if (breaks?.isBreaking === true) return breaks.why;
   if (auto !== undefined && judges !== true) {
-    return 'the migration has no stated kind, and the leader may run an earlier version of Quorate, which cannot judge it';
+    return 'the migration has no stated kind, and no leader has answered that could judge it';
   }
   const mayRename = auto?.mayRename !== false;
   const contract = terms.after.find((name) => !Object.hasOwn(state.contracts, name));
@@ -220,7 +215,7 @@ function whyBreaking(
   if (!mayRename || withoutOldNames.length === 0) return undefined;
   return (
     `the rename cannot keep the old names available on ${withoutOldNames.join(', ')}: ` +
-    'that member runs C dqlite or an earlier version of Quorate, or the leader has not reached it'
+    'that member runs C dqlite, or the leader has not reached it'
   );
 }
 

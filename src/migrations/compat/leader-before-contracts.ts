@@ -6,9 +6,8 @@ import type { Migrations } from '../define.ts';
 import { dryRunRequest, requestDryRun } from '../inspect/dry-run-request.ts';
 import type { SchemaClient } from '../schema-client.ts';
 import type { Step } from '../steps.ts';
-import { ignoreOlderLeader } from './older-leader.ts';
 
-/* Serves mixed clusters: a leader of version 0.8.0 or earlier lets any migration overtake a contract. */
+/* Serves mixed clusters: a leader of version 0.8.0 lets any migration overtake a contract. */
 
 /**
  * Throws MIGRATION_BLOCKED if the leader would let a migration overtake a contract that may change its rows. The
@@ -24,9 +23,7 @@ export async function refuseToOvertakeContract(
   const hasWrites = (sql = ''): boolean => splitStatements(sql).some(writesRows);
   const isRisky = pending.some(({ sql, mayLoseRows }) => mayLoseRows.length > 0 || hasWrites(sql));
   if (!isRisky || step.step !== 'sql' || step.kind === 'contract' || !hasWrites(step.sql)) return;
-  const leader = await client.ask({ op: 'presence' }, call).catch(ignoreOlderLeader);
-  // A cluster whose leader does not judge migrations may have no node that can try them without rows.
-  if (!leader?.judges || leader.followsContracts) return;
+  if ((await client.ask({ op: 'presence' }, call)).followsContracts) return;
   const request = dryRunRequest(migrations, 'without rows');
   const report = await requestDryRun(client.access, request, call);
   const [conflict] = report.migrations.find(({ name }) => name === step.name)?.follows ?? [];

@@ -1,7 +1,7 @@
 import { type SchemaAccess, schemaAccess } from '../../client/index.ts';
 import type { AnyDatabase, CallOptions } from '../../client/public.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { canonicalText, splitByLength } from '../../common/migration-rules/index.ts';
+import { canonicalText } from '../../common/migration-rules/index.ts';
 import type { DryRunReport, SentStatement } from '../../common/migration-rules/public.ts';
 import type { Migrations } from '../define.ts';
 import { contractWorkOf, optionsOf, workOf } from '../schema-client.ts';
@@ -51,14 +51,12 @@ export function dryRunRequest(
 ): string {
   const { statements = [], repeats, repeatsAtOnce, withoutCounts, fromScratch, others } = options;
   const withoutRows = data === 'without rows';
-  const { short, long } = splitByLength(statements);
   return JSON.stringify({
     ...listOf(migrations, withoutRows, options),
     others: others?.map((other) => listOf(other.migrations, withoutRows, other)),
     contracts: migrations.contracts.map(contractWorkOf),
     contractsWithCode: contractsWithCode(migrations),
-    statements: short,
-    long,
+    statements,
     withoutRows,
     withoutCounts,
     fromScratch,

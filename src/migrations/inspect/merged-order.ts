@@ -153,10 +153,8 @@ async function runFromScratch(
   const report = await requestDryRun(schemaAccess(database), request, {
     ...call,
     readFrom: 'leader',
-  })
-    // An older version begins with the database's history instead.
-    .catch(ignore('MIGRATION_OUT_OF_ORDER', 'SCHEMA_DIVERGED', 'SCHEMA_TOO_NEW'));
-  return report?.migrations ?? [];
+  });
+  return report.migrations;
 }
 
 interface Touched {

@@ -76,7 +76,7 @@ export async function readTables(
   }
   const { signal, timeoutMs = PRESENCE_MS } = options;
   const call = { signal, timeoutMs: Math.min(timeoutMs, PRESENCE_MS) };
-  // Ask the leader which instances are running. Ignore errors: there may be no leader, or one too old to answer this.
+  // Ask the leader which instances are running. Ignore errors: there may be no leader.
   const client = new SchemaClient(schemaAccess(database));
   const presence = await client.presence(call).catch(ignoreFailure);
   const read = { ...options, mode: 'read' } as const;

@@ -56,7 +56,7 @@ export class DryRuns {
   readonly #passed = new Map<string, Passed>();
   /** By the digest of a list and the name of the migration that was due. */
   readonly #failed = new Map<string, { readonly result: DryRunOutcome; readonly until: number }>();
-  /** By the digest of a list, for leaders whose version is too old to store them. */
+  /** By the digest of a list. They count until the leader has stored one. */
   readonly #rollouts = new Map<string, Trial>();
   #isTryingRollout = false;
 
@@ -129,10 +129,7 @@ export class DryRuns {
   /** Returns the latest dry run of a rollout, and starts another if that one is outdated. */
   forRollout(rollout: Rollout): Trial | undefined {
     const { claim, stored, nowMs } = rollout;
-    const own = this.#rollouts.get(claim.manifest);
-    // An older leader refuses to store a partial result, and keeps the one before it.
-    const last =
-      stored === undefined || (own?.outcome === 'partial' && own.at > stored.at) ? own : stored;
+    const last = stored ?? this.#rollouts.get(claim.manifest);
     const isValid = last !== undefined && nowMs < last.at + validMs(last.ms, ROLLOUT_MS);
     if (!isValid && !this.#isTryingRollout) void this.#tryRollout(rollout);
     return last;
@@ -147,7 +144,6 @@ export class DryRuns {
       const ms = Math.ceil(this.#clock.now() - startedAt);
       this.#rollouts.set(claim.manifest, { ...result, ms, at: this.#clock.wallMs() });
       onResult();
-      // Older versions reject this request, which is ignored below.
       await this.#report(claim, result, ms, signal);
     } catch (error) {
       if (!(error instanceof QuorateError) && !signal.aborted) throw error;

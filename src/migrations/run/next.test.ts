@@ -91,9 +91,7 @@ test('an instance that serves stays ready without a leader, but not when it is f
   expect(readinessOf(fenced.state)).toEqual({ state: 'not-ready', reason: 'SCHEMA_TOO_NEW' });
 });
 
-test('repeatable SQL waits for a leader that knows it, and drift does not stop the application', () => {
-  const old = run([CURRENT, SAME, error('SCHEMA_BAD_REQUEST')]);
-  expect(readinessOf(old.state).state).toBe('waiting');
+test('drift that keeps repeatable SQL from running does not stop the application', () => {
   expect(run([CURRENT, SAME, error('DRIFT_DETECTED')])).toMatchObject({
     verdict: 'serving',
     state: { repeatable: 'first' },

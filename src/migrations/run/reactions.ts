@@ -39,8 +39,6 @@ const REACTIONS: Readonly<Record<string, Row>> = {
   SCHEMA_UNREGISTERED: BLOCKED,
   // A C dqlite member cannot lock out older code. An operator can replace the member or force the migration.
   UNSAFE_MIGRATION: BLOCKED,
-  // The leader's release of Quorate does not know repeatable SQL.
-  SCHEMA_BAD_REQUEST: { repeat: 'wait' },
   ...Object.fromEntries([...MIGRATION_FAILURES].map((code) => [code, FAILED])),
   CHECKSUM_MISMATCH: FAILED,
   MIGRATION_INVALID: FAILED,

@@ -17,7 +17,6 @@ import {
   type Situation,
   schemaReadiness,
   type Trial,
-  whyChangeWaits,
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { readTables } from '../inspect/status.ts';
@@ -61,10 +60,6 @@ export class ReadinessCheck {
       const { program, namespace } = list;
       const situation = tables.of(namespace);
       this.#wakeAfterGrace(situation, presence);
-      const next = list.step(nextInLine(program, situation.state)?.name ?? '');
-      const isChange = next !== undefined && changeLineOf(next) !== undefined;
-      const upgrade = isChange ? whyChangeWaits(next.name, presence) : undefined;
-      if (upgrade !== undefined && situation.state.version < program.min) return notReady(upgrade);
       const blocked = blockedOnlyByOlderCode(program, situation, presence);
       const last =
         blocked === undefined

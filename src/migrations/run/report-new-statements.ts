@@ -1,5 +1,4 @@
 import { ignoreFailure } from '../../common/base/index.ts';
-import { statementReport } from '../schema-client.ts';
 import type { Instance } from './reconciliation.ts';
 
 /** An application that generates ever new statements sends at most this many extra reports per `PERIOD_MS`. */
@@ -9,8 +8,8 @@ const TIMEOUT_MS = 2_000;
 
 /**
  * Reports a statement to the leader as soon as the application first uses it, so that a migration which begins a moment
- * later is checked against it. The statement does not wait for the report. A report that fails, or that an older leader
- * does not understand, is not repeated: the next registration carries the same statements.
+ * later is checked against it. The statement does not wait for the report. A report that fails is not
+ * repeated: the next registration carries the same statements.
  */
 export function reportNewStatements({ client, participant, clock, closing }: Instance): void {
   const sent = client.access.declared?.sent;
@@ -20,10 +19,7 @@ export function reportNewStatements({ client, participant, clock, closing }: Ins
   let periodBegan = clock.now();
 
   function send(): void {
-    const statements = statementReport(
-      waiting.map((sql) => ({ sql, ageMs: 0 })),
-      false,
-    );
+    const statements = { all: false, texts: waiting.map((sql) => ({ sql, ageMs: 0 })), long: [] };
     waiting = [];
     const declaration = client.access.declared?.declaration;
     const call = { timeoutMs: TIMEOUT_MS, signal: closing.signal };

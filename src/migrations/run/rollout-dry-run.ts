@@ -49,12 +49,6 @@ export async function dryRunRollout(
     return { ...result, outageMs: estimateOutageMs(report, list, result.online ?? [], late) };
   };
   let result = await patiently(clock, call.signal, () => tryOn(observer, migrations));
-  // Any node may have done the dry run, also one that is newer than the leader.
-  const [large] = result.online ?? [];
-  if (large !== undefined && !(await instance.client.ask({ op: 'presence' }, call)).runsOnline) {
-    const text = `${large} has to run online, which the leader's version of Quorate cannot do: upgrade that node`;
-    return { outcome: 'failed', text };
-  }
   if (pattern === undefined || result.outcome === 'failed') return result;
   const access = schemaAccess(database);
   // A request waits for the template, and then for its own database.

@@ -57,9 +57,9 @@ afterAll(async () => {
 });
 
 it('up applies what it may, names the program that blocks the rest, and ends once the suggested command was run', async () => {
-  const preflight = await answer('preflight', '-m', folder(3), '--json');
-  expect(preflight.code).toBe(0);
-  expect(JSON.parse(preflight.stdout)).toMatchObject([
+  const checked = await answer('check', '-m', folder(3), '--json');
+  expect(checked.code).toBe(0);
+  expect(JSON.parse(checked.stdout)).toMatchObject([
     {
       verdict: 'fine',
       canServe: false,
@@ -79,7 +79,7 @@ it('up applies what it may, names the program that blocks the rest, and ends onc
   expect(await old.query(members)).toEqual([{ kind: 'node', release: '1.0.0' }]);
 
   const waits = migrate('up', '-m', folder(3), '--release', '2.0.0');
-  const blocked = migrate('wait', '-m', folder(3), '--timeout', '4').finish();
+  const blocked = migrate('up', '-m', folder(3), '--timeout', '4').finish();
   await waits.says('older code would break');
   expect(await blocked).toMatchObject({
     code: 3,
@@ -119,9 +119,9 @@ it('a mistyped name or database makes the command fail', async () => {
 });
 
 it('an old build is refused before it is deployed; a failing migration changes nothing and ends with 4', async () => {
-  const preflight = await answer('preflight', '-m', folder(1));
-  expect(preflight.code).toBe(4);
-  expect(preflight.stdout).toMatch(
+  const checked = await answer('check', '-m', folder(1));
+  expect(checked.code).toBe(4);
+  expect(checked.stdout).toMatch(
     /SCHEMA_TOO_NEW: 0003_drop was applied at .* of release 2\.0\.0 .*deploy release 2\.0\.0/,
   );
   const verify = await answer('verify', '-m', folder(3));

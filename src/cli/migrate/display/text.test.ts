@@ -77,7 +77,7 @@ test.each([
     'bring it: quorate migrate rerecord 1.2_x=0af AT',
   ],
   ["(quorate migrate repair '2 Ada'\\''s, b')", "(quorate migrate repair '2 Ada'\\''s, b' AT)"],
-  ['(quorate migrate wait)', '(quorate migrate wait AT)'],
+  ['(quorate migrate status)', '(quorate migrate status AT)'],
 ])("commands in the server's messages get the user's connection options: %s", (text, expected) => {
   expect(withTargetOptions(text, 'app', TARGET)).toBe(
     expected.replaceAll('AT', '-s a:1,b:2 -d app'),

@@ -18,7 +18,6 @@ const REGISTRATION = {
   participant: PARTICIPANT,
   manifests: [OLD.program.manifest],
   heartbeats: true,
-  followsRenames: true,
 };
 
 function registered(): SchemaCluster {
@@ -52,7 +51,6 @@ test.each([
   ['another start', { participant: { ...PARTICIPANT, boot: 'second' } }],
   ['another release', { manifests: [NEW.program.manifest] }],
   ['an end of heartbeats', { heartbeats: false }],
-  ['a client that does not follow renames', { followsRenames: false }],
 ])('the registration of %s waits for the write lock, and is stored', (_, change) => {
   const cluster = registered();
   const { world } = cluster;

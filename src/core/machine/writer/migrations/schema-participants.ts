@@ -130,10 +130,11 @@ export class SchemaParticipants {
       connected: [...this.#connected].filter(isVisible),
       nowMs: clock.wallMs(),
       members: members.known,
+      templates: this.templatesToShow(database, rights),
+      followsContracts: true,
+      // A client of 0.8.0 looks for these two.
       judges: true,
       runsOnline: true,
-      followsContracts: true,
-      templates: this.templatesToShow(database, rights),
     };
   }
 
