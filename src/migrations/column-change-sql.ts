@@ -3,7 +3,7 @@ import { quoteIdentifier, quoteText, wordsOf } from '../common/sql/index.ts';
 import type { Check } from './steps.ts';
 
 /*
- * Shared by `changeColumns` and `compat/three-steps.ts`. Databases have recorded checksums of the SQL that `plainParts`
+ * Shared by `changeColumns` and `stored/column-change-steps.ts`. Databases have recorded checksums of the SQL that `plainParts`
  * and `textOf` help to generate, so their results must not change.
  */
 

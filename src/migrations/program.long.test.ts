@@ -1,7 +1,6 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { Copy, story, until } from '../../test/support/migrations/copies.ts';
 import { type SchemaEvent, schemaAccess } from '../client/index.ts';
-import { QuorateError } from '../common/base/index.ts';
 import { batchMigration, defineMigrations, operate, sqlMigration } from './index.ts';
 import { EventHub } from './run/event-hub.ts';
 import { SchemaClient } from './schema-client.ts';

@@ -1,13 +1,7 @@
 import type { Database } from '../../../src/client/index.ts';
 import { QuorateError, type Random, randomBelow } from '../../../src/common/base/index.ts';
 import { type ControlAction, operate, schemaStatus } from '../../../src/migrations/index.ts';
-import {
-  appliedOf,
-  checkOutcomes,
-  misfit,
-  type Outcome,
-  type SchemaView,
-} from '../checkers/index.ts';
+import { appliedOf, checkOutcomes, misfit, type Outcome } from '../checkers/index.ts';
 import { Violation } from '../invariants/violation.ts';
 import { expectQuorateError, refuse } from './expected-errors.ts';
 import { isFenced, type ParticipantHost, SchemaCopy } from './schema-copy.ts';

@@ -9,7 +9,6 @@ import {
   type Word,
   wordsOf,
 } from '../sql/index.ts';
-import type { Presence } from './waits.ts';
 
 /** A column definition, split into the parts that a column change applies at different times. */
 export interface ColumnDefinition {

@@ -1,5 +1,5 @@
 import { type AnyDatabase, type CallOptions, schemaAccess } from '../../client/index.ts';
-import { ignore, type QuorateError } from '../../common/base/index.ts';
+import type { QuorateError } from '../../common/base/index.ts';
 import {
   ACCEPTED_ORDER,
   digestOf,
@@ -10,9 +10,9 @@ import {
   namesOf,
   type Swap,
 } from '../../common/migration-rules/index.ts';
-import { isOrderOfIndexes } from '../compat/inspect/drizzle-order.ts';
 import type { Migrations } from '../define.ts';
 import { historyOf } from '../recorded.ts';
+import { isOrderOfIndexes } from '../stored/inspect/drizzle-index-order.ts';
 import { dryRunRequest, requestDryRun } from './dry-run-request.ts';
 import { knownEntries } from './goal.ts';
 import { type BothOrders, type Doubt, orderRefusal } from './order-refusal.ts';

@@ -11,7 +11,6 @@ import {
   dryRunObjection,
   graceLeftMs,
   neededNext,
-  nextInLine,
   type Presence,
   partialDryRun,
   type Situation,
@@ -20,7 +19,7 @@ import {
 } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { readTables } from '../inspect/status.ts';
-import { changeLineOf, claimOf } from '../schema-client.ts';
+import { claimOf } from '../schema-client.ts';
 import type { DryRuns } from './dry-runs.ts';
 import type { Instance } from './reconciliation.ts';
 import { dryRunRollout } from './rollout-dry-run.ts';

@@ -294,11 +294,8 @@ describe('the programs of the members', () => {
       expect(world.doubted).toEqual([]);
       expect(world.log).not.toContain('warn');
       world.otherMembers.spoke(2n);
-      expect(world.otherMembers.programs[1]).toMatchObject({
-        make: 'silent',
-        abilities: 0n,
-        wasQuorate: true,
-      });
+      expect(world.otherMembers.programs[1]).toMatchObject({ make: 'silent', abilities: 0n });
+      expect(world.otherMembers.last(2n)?.wasQuorate).toBe(true);
       expect(world.doubted).toEqual([2n]);
       // The node was only hanging.
       answer = Buffer.concat([hello(2n), who(2n, 3n)]);
