@@ -52,17 +52,44 @@ export function outcome(
   const cluster = afterFirst(release);
   for (const each of splitStatements(written)) cluster.world.run(each, [], { session: 6 });
   const before = cluster.look(query);
-  const asFunction = (): { code: string } => {
-    const session = { session: 7 };
-    cluster.begin(release, '0002', session, { mayRerun: true, ...options });
-    for (const each of splitStatements(sql)) {
-      cluster.world.run(each, [], session);
-    }
-    const ended = cluster.ask({ op: 'end', run: 'run-1' }, session);
-    return ended.answer.outcome === 'rerun' ? asFunction() : ended;
-  };
-  const { code } = form === 'file' ? cluster.migrate(release, '0002', options) : asFunction();
+  const { code } = applySecond(cluster, release, form, sql, options);
   if (code === 'done') return cluster.look(query);
   expect(cluster.look(query)).toEqual(before);
   return code;
+}
+
+/** Returns the message with which SQL is refused after `first`. */
+export function refusal(
+  form: string,
+  first: ReturnType<typeof firstStep>,
+  sql: string,
+  options: object = {},
+): unknown {
+  const release = new Release(first, { name: '0002', kind: 'breaking', sql });
+  return applySecond(afterFirst(release), release, form, sql, options).message;
+}
+
+/** A 'function' ends at its first error, and a 'careless function' catches its errors. */
+function applySecond(
+  cluster: SchemaCluster,
+  release: Release,
+  form: string,
+  sql: string,
+  options: object,
+): { code: string; message: unknown } {
+  if (form === 'file') {
+    const { code, answer } = cluster.migrate(release, '0002', options);
+    return { code, message: answer.message };
+  }
+  const session = { session: 7 };
+  const { world } = cluster;
+  cluster.begin(release, '0002', session, options);
+  for (const each of splitStatements(sql)) {
+    const end = world.end(world.statement(each, [], session));
+    if (end.kind !== 'failed' || form === 'careless function') continue;
+    cluster.ask({ op: 'abandon', run: 'run-1' }, session);
+    return end.failure;
+  }
+  const { code, answer } = cluster.ask({ op: 'end', run: 'run-1' }, session);
+  return { code, message: answer.message };
 }

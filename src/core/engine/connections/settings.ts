@@ -1,4 +1,3 @@
-import { CONNECTION_SETTINGS } from '../../../common/sql/index.ts';
 import type { Connection } from './connection.ts';
 
 /** Returns the value of a pragma; undefined = SQLite does not know it. */
@@ -10,20 +9,5 @@ export function setting(connection: Connection, pragma: string): unknown {
     return statement?.step() === true ? statement.value(0) : undefined;
   } finally {
     statement?.release();
-  }
-}
-
-/** Calls `run`, and then restores the `CONNECTION_SETTINGS` that it has changed, which a rollback would not do. */
-export function keepingSettings(connection: Connection, run: () => void): void {
-  const before = Array.from(CONNECTION_SETTINGS.keys(), (name) => ({
-    name,
-    value: setting(connection, name),
-  }));
-  try {
-    run();
-  } finally {
-    for (const { name, value } of before) {
-      if (setting(connection, name) !== value) connection.execute(`PRAGMA ${name} = ${value}`);
-    }
   }
 }

@@ -95,6 +95,8 @@ export function isRejection(error: unknown): error is QuorateError {
 const SNIPPET_CHARACTERS = 120;
 export const LENIENT_REMEDY =
   'If the file is already applied elsewhere and must not change, load its directory with lenientUntil (--lenient-until)';
+export const RERECORD_REMEDY =
+  'Where the migration is already applied, accept that change with `quorate migrate rerecord`';
 
 /**
  * Turns the error of a migration's statement into MIGRATION_FAILED, naming where it occurred. An interrupted statement
