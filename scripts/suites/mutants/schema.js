@@ -147,7 +147,7 @@ export const schema = [
         'runBackfill(store, entry, batch, step, context.between)',
       ],
       [
-        'core/schema/migration/schema-transaction.ts',
+        'core/schema/migration/context.ts',
         '  readonly prepared?: PreparedWork | undefined;\n',
         '  readonly prepared?: PreparedWork | undefined;\n  readonly between?: () => void;\n',
       ],

@@ -32,10 +32,12 @@ import { InternalSql } from '../../engine/index.ts';
 import type { ForkStore } from '../../pages/index.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
 import { BrokenVirtualTables } from './checks/broken-virtual-tables.ts';
-import type { LostColumns } from './checks/lost-columns.ts';
+import type { MigrationCheck } from './checks/check.ts';
+import { LostColumns } from './checks/lost-columns.ts';
 import { omittedRules } from './column-change/omitted-rules.ts';
 import { changeOfStep } from './column-change/steps.ts';
 import type { LockOut } from './compatibility.ts';
+import type { MigrationContext, RunningMigration } from './context.ts';
 import { DryRunContracts } from './dry-run-contracts.ts';
 import { isMeasuring, measuredChanges, measuring } from './dry-run-measures.ts';
 import { nextInOrder, type Order } from './dry-run-order.ts';
@@ -44,13 +46,7 @@ import { FootprintWatch } from './footprint.ts';
 import { ActionCounter, tablesActedOn } from './foreign-keys/action-counter.ts';
 import { olderStatements } from './older-statements.ts';
 import { repeat } from './repeat.ts';
-import {
-  type AroundStatement,
-  applyBatch,
-  applyScript,
-  type MigrationContext,
-  prepare,
-} from './schema-transaction.ts';
+import { type AroundStatement, applyBatch, applyScript, prepare } from './schema-transaction.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { tableFacts } from './table-facts.ts';
 import type { TableTracker } from './table-tracker.ts';
@@ -351,39 +347,24 @@ class OrderedDryRun {
     const program = this.#request.manifest;
     const author = { run: 'dry run', by: 'dry run', release: '' };
     const request = { ...step, ...author, namespace: store.namespace, manifest: program.digest };
-    const onSchemas = (
-      before: Catalog,
-      after: Catalog,
-      lost: LostColumns,
-      tracker: TableTracker,
-    ): void => {
-      watch?.compare(before, after, lost, tracker);
-      this.#before = before;
-      if (step.change !== undefined)
-        result.omittedRules = omittedRules(parseColumnChange(entry.name, step.change), before);
-      const names = new Set(namesOf(step.batch?.step ?? step.sql));
-      result.tables = tableFacts(before, after, names, lost);
-    };
+    const report = (migration: RunningMigration): MigrationCheck =>
+      this.#report(migration, step, result, watch);
     const aroundStatement: AroundStatement = (statement, execute) => {
       if (this.#counter) return this.#counter.follow(statement, execute);
       if (result.keyActions && tablesActedOn(sql, statement).length > 0)
         result.keyActions = undefined;
       return execute();
     };
-    const context = {
-      store,
-      program,
-      entry,
-      request,
-      clock,
-      onSchemas,
-      aroundStatement,
-      startedMs: clock.wallMs(),
-    };
+    const checks = [report, (): MigrationCheck => ({ follow: aroundStatement })];
+    const context = { store, program, entry, request, clock, checks, startedMs: clock.wallMs() };
     const { batch } = step;
     this.#written = 0;
     if (batch !== undefined) {
-      const { rows, pages = 0, complete } = sql.transaction(() => applyBatch(context, batch));
+      const {
+        rows,
+        pages = 0,
+        complete,
+      } = sql.transaction(() => applyBatch(context, batch, aroundStatement));
       result.changedRows += rows;
       result.batches++;
       result.pages = pages;
@@ -404,25 +385,14 @@ class OrderedDryRun {
       // The migration's own reason comes first, and is the graver one.
       if (result.message === '') Object.assign(result, { message: why, fix });
     };
-    const onEffects = (tracker: TableTracker, cautions: readonly string[]): void => {
-      this.#tracker = tracker;
-      if (cautions.length > 0) result.cautions = cautions;
-    };
     sql.transaction(() => store.job(entry).attempt(''));
     prepare(sql.connection, script, step);
-    const onStatement = (statement: string): void => {
-      watch?.inspect(statement);
-      this.#contracts.inspect(sql, statement);
-    };
     const watched: MigrationContext = {
       ...context,
       entry: tried,
       explains: true,
-      followsColumns: !this.#request.withoutCounts,
       older,
       beforeLockOut,
-      onEffects,
-      onStatement,
     };
     try {
       const { statements, pages } = sql.transaction(() => applyScript(watched, script));
@@ -434,6 +404,35 @@ class OrderedDryRun {
     }
     result.follows = this.#contracts.conflicts(sql);
     return true;
+  }
+
+  /** Returns a check that refuses nothing, and notes in `result` what the migration does. */
+  #report(
+    { sql, name, script, before, tracker, compatibility }: RunningMigration,
+    step: DryRunStep,
+    result: Result,
+    watch: FootprintWatch | undefined,
+  ): MigrationCheck {
+    // Following the columns compiles each statement several times.
+    const followed = this.#request.withoutCounts ? undefined : script?.names;
+    const lost = new LostColumns(sql, before, tracker, followed ?? new Set());
+    return {
+      follow: (statement, execute) => {
+        watch?.inspect(statement);
+        this.#contracts.inspect(sql, statement);
+        lost.follow(statement, execute);
+      },
+      check: (after) => {
+        watch?.compare(before, after, lost, tracker);
+        this.#before = before;
+        if (step.change !== undefined)
+          result.omittedRules = omittedRules(parseColumnChange(name, step.change), before);
+        const names = new Set(namesOf(step.batch?.step ?? step.sql));
+        result.tables = tableFacts(before, after, names, lost);
+        if (step.batch === undefined) this.#tracker = tracker;
+        if (compatibility.cautions.length > 0) result.cautions = compatibility.cautions;
+      },
+    };
   }
 
   /** Returns why the migration failed. Errors that end the whole dry run are thrown. */

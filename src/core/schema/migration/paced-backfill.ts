@@ -6,8 +6,9 @@ import {
 } from '../../../common/migration-rules/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
+import type { MigrationContext } from './context.ts';
 import { outrun, Pace, RAISE_STALL_MS } from './pace.ts';
-import { applyBatch, type MigrationContext } from './schema-transaction.ts';
+import { applyBatch } from './schema-transaction.ts';
 
 type Request = MigrationContext['request'] & {
   readonly batch: BatchSpecification;

@@ -65,11 +65,16 @@ export class TableTracker {
     else if (keyword === 'CREATE') this.#isBehind = true;
   }
 
-  /** Takes the place of `follow` in a function. Call this before each of its statements, and after the last. */
-  prepareFor(statement = ''): void {
+  /** Takes the place of `follow` in a function. Call this before each of its statements. */
+  prepareFor(statement: string): void {
     this.#catchUp();
     const keyword = firstKeyword(statement);
     this.#isBehind = keyword === 'CREATE' || CHANGING.includes(keyword);
+  }
+
+  /** Call this after the last statement. */
+  end(): void {
+    this.#catchUp();
   }
 
   /** Returns the table of the main database that has this name now. */

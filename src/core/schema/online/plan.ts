@@ -3,6 +3,9 @@ import type { MigrationOptions, SchemaScript } from '../../../common/migration-r
 import { find, foldCase, LOGGED, quoteIdentifier, wordsOf } from '../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../engine/index.ts';
 import { type Catalog, type ForeignKey, readCatalog } from '../migration/catalog.ts';
+import { STATEMENT_CHECKS } from '../migration/checks/all-checks.ts';
+import { Checks } from '../migration/checks/check.ts';
+import type { RunningSql } from '../migration/context.ts';
 import { namesInExpression } from '../migration/generated-columns.ts';
 import { runScript } from '../migration/run-script.ts';
 import { createObjects, scratchPages, withScratch } from '../migration/schema-copy.ts';
@@ -76,7 +79,11 @@ function planTables(
     .map(({ name }) => shapeOf(sql, before, name));
   const effects = new ScriptEffects(sql, before);
   const quotes = options.lenient ? 'names-and-texts' : undefined;
-  runScript(sql, 'on empty tables', script, quotes, effects.follow);
+  const running: RunningSql = { sql, name: 'on empty tables', script, quotes, options };
+  runScript(
+    running,
+    new Checks([() => ({ follow: effects.follow }), ...STATEMENT_CHECKS], running),
+  );
   effects.finish();
   const after = readCatalog(sql);
   const plans = shapes.flatMap((old) => {

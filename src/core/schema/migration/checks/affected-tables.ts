@@ -41,3 +41,8 @@ export function affectedNames(
   }
   return reached;
 }
+
+/** Whether the SQL contains DELETE, REPLACE or DROP. Without these words it cannot remove rows directly. */
+export function namesRemoval(names: ReadonlySet<string>): boolean {
+  return ['delete', 'replace', 'drop'].some((word) => names.has(word));
+}

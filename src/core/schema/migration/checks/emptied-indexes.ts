@@ -8,14 +8,24 @@ import {
 } from '../../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../../engine/index.ts';
 import type { Catalog, SchemaObject } from '../catalog.ts';
+import type { RunningMigration } from '../context.ts';
+import type { MigrationCheck } from './check.ts';
 import { vacatedTable } from './moved-rowids.ts';
 import { canRebuild } from './rowid-indexes.ts';
+
+export function emptiedIndexes({
+  sql,
+  before,
+  options,
+}: RunningMigration): MigrationCheck | undefined {
+  return options.lenient ? undefined : new EmptiedIndexes(sql, before, options.mayLoseRows);
+}
 
 /**
  * Notices if a migration drops a filled full-text index, and leaves an empty one under its name. Counting rows misses that,
  * because an index with external content counts the rows of its content table.
  */
-export class EmptiedIndexes {
+class EmptiedIndexes implements MigrationCheck {
   readonly #sql: InternalSql;
   readonly #before: Catalog;
   readonly #mayLoseRows: readonly string[];
@@ -28,7 +38,6 @@ export class EmptiedIndexes {
     this.#mayLoseRows = mayLoseRows;
   }
 
-  /** Call this before each statement. */
   prepareFor(statement: string): void {
     const index = this.#before.userTables.get(vacatedTable(statement) ?? '');
     if (index === undefined || !isFts5(index.definition)) return;
@@ -37,7 +46,7 @@ export class EmptiedIndexes {
     if (orSqlError(() => hasEntries(this.#sql, index)) === true) this.#filled.add(index.name);
   }
 
-  /** Call this after the last statement. Throws ROWCOUNT_TRIPWIRE. */
+  /** Throws ROWCOUNT_TRIPWIRE. */
   check(after: Catalog): void {
     const sql = this.#sql;
     for (const name of this.#filled) {

@@ -3,6 +3,7 @@ import { inLine, isApplied, namesOf } from '../../../../common/migration-rules/i
 import { foldCase, splitStatements } from '../../../../common/sql/index.ts';
 import { type Catalog, readCatalog, type SchemaObject } from '../catalog.ts';
 import type { CompatibilityContext } from '../compatibility.ts';
+import type { RunningMigration } from '../context.ts';
 import {
   createdIn,
   keyOf,
@@ -12,13 +13,14 @@ import {
 } from '../judgement/schema-steps.ts';
 import { affectedNames } from './affected-tables.ts';
 import { bothOrders } from './both-orders.ts';
+import type { MigrationCheck } from './check.ts';
 import { type Additions, EmptiedColumns, type TableColumn } from './emptied-columns.ts';
-import type { LostColumns } from './lost-columns.ts';
+import { LostColumns } from './lost-columns.ts';
 import { columnKey, type NamedObjects, namedObjects } from './named-objects.ts';
 import { isRecorded, type Overtaking, undoesDefinition } from './undone-definitions.ts';
 
 /** A migration that has just run. */
-export interface Applied {
+interface Applied {
   /** Of a function, those that have changed the schema. */
   readonly statements: readonly string[];
   readonly before: Catalog;
@@ -29,16 +31,39 @@ export interface Applied {
   readonly emptied: readonly TableColumn[];
 }
 
+/** Refuses a migration that undoes one which has overtaken it. */
+export function lateContract(migration: RunningMigration): MigrationCheck | undefined {
+  const { sql, script, before, tracker, context, statements, overtaking, additions } = migration;
+  if (overtaking.length === 0) return undefined;
+  const columns = new EmptiedColumns(sql, additions);
+  const lost = new LostColumns(
+    sql,
+    before,
+    tracker,
+    script?.definesSchema ? script.names : new Set(),
+  );
+  return {
+    prepareFor: (statement) => columns.prepareFor(statement),
+    follow(statement, execute) {
+      columns.prepareFor(statement);
+      lost.follow(statement, execute);
+    },
+    check(after) {
+      const applied = { statements, before, after, lost, emptied: columns.find() };
+      refuseUndoingLater(context, applied, overtaking);
+    },
+  };
+}
+
 /**
  * Throws MIGRATION_FAILED if a migration has undone the work of one that is listed after it, but was applied first, and
  * either is a contract. It was written without that one, so its rebuild of a table would drop their columns and indexes.
  */
-export function refuseUndoingLater(
+function refuseUndoingLater(
   { store, entry }: CompatibilityContext,
   applied: Applied,
   overtaking: readonly LaterMigration[],
 ): void {
-  if (overtaking.length === 0) return;
   const { before, after, statements } = applied;
   const own = namedObjects(statements);
   const orders =

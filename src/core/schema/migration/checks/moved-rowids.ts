@@ -14,9 +14,11 @@ import {
 } from '../../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../../engine/index.ts';
 import { type Catalog, columnsOf, readCatalog } from '../catalog.ts';
+import type { RunningMigration } from '../context.ts';
 import { executePrivileged } from '../foreign-keys/actions.ts';
 import { accessRequests } from '../judgement/compile.ts';
 import { LENIENT_REMEDY } from '../query.ts';
+import type { MigrationCheck } from './check.ts';
 import { canRebuild, type RowidIndex, rowidIndexesOf } from './rowid-indexes.ts';
 
 /** Only this much of an indexed value is saved, with its length, because it may be a whole document. */
@@ -41,6 +43,16 @@ interface Snapshot extends RowidIndex {
   readonly mayBePartial: boolean;
 }
 
+export function movedRowids({
+  sql,
+  before,
+  options,
+  isOnline,
+}: RunningMigration): MigrationCheck | undefined {
+  // An online migration keeps the rowids.
+  return isOnline || options.lenient ? undefined : new MovedRowids(sql, before);
+}
+
 /**
  * Notices if a migration renumbers rows under a full-text index or an R*Tree. A copy closes the gaps that deleted rows
  * have left, unless an INTEGER PRIMARY KEY holds the rowids:
@@ -48,7 +60,7 @@ interface Snapshot extends RowidIndex {
  *     before   2 banana, 3 cherry
  *     after    1 banana, 2 cherry     The index still says that "banana" is in row 2.
  */
-export class MovedRowids {
+class MovedRowids implements MigrationCheck {
   readonly #sql: InternalSql;
   readonly #before: Catalog;
   /** By the name of the index. */
@@ -60,7 +72,6 @@ export class MovedRowids {
     this.#before = before;
   }
 
-  /** Call this before each statement. */
   prepareFor(statement: string): void {
     const sql = this.#sql;
     if (this.#snapshots.size > 0) this.#snapshots.delete(resetIndex(statement) ?? '');
@@ -80,7 +91,7 @@ export class MovedRowids {
     }
   }
 
-  /** Call this after the last statement. Throws MIGRATION_FAILED. */
+  /** Throws MIGRATION_FAILED. */
   check(): void {
     const refusals = [...this.#snapshots.values()]
       .filter((each) => this.#hasMoved(each) && !this.#matchesContent(each))

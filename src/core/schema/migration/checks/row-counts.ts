@@ -1,10 +1,35 @@
 import { failureOf, QuorateError, SQLITE } from '../../../../common/base/index.ts';
 import { CHANGE_PREFIX, mayLose } from '../../../../common/migration-rules/index.ts';
-import { foldCase, quoteIdentifier } from '../../../../common/sql/index.ts';
+import { changeOf, foldCase, quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
 import type { Catalog, SchemaObject } from '../catalog.ts';
+import type { GuardedSql } from '../context.ts';
 import type { NewNames } from '../table-tracker.ts';
-import { affectedNames } from './affected-tables.ts';
+import { affectedNames, namesRemoval, writingWords } from './affected-tables.ts';
+import type { MigrationCheck } from './check.ts';
+
+/** Throws ROWCOUNT_TRIPWIRE if a table loses rows unasked. Counting would undo the point of running a migration online. */
+export function rowCounts(running: GuardedSql): MigrationCheck | undefined {
+  const { sql, script, options, before, keys, isOnline } = running;
+  if (isOnline) return undefined;
+  const compare = watchRowCounts(
+    sql,
+    before,
+    script && writingWords(script),
+    options.mayLoseRows,
+    keys,
+  );
+  /** A lenient function may lose rows where it deletes or drops. For a file, the client lists those tables. */
+  const excused = new Set<string>();
+  return {
+    prepareFor(statement) {
+      if (script !== undefined || !options.lenient) return;
+      const change = changeOf(wordsOf(statement));
+      if (change.kind === 'delete' || change.kind === 'drop-table') excused.add(change.table);
+    },
+    check: (after, tableNames) => compare(after, tableNames, excused),
+  };
+}
 
 /**
  * Guards against lost rows. Counts the rows of tables that SQL with the words `names` can change, except those in
@@ -64,11 +89,6 @@ export function countRows(
     if (storage === 'virtual' && failureOf(error).rawCode === SQLITE.ERROR) return undefined;
     throw error;
   }
-}
-
-/** Whether the SQL contains DELETE, REPLACE or DROP. Without these words it cannot remove rows directly. */
-export function namesRemoval(names: ReadonlySet<string>): boolean {
-  return ['delete', 'replace', 'drop'].some((word) => names.has(word));
 }
 
 /**

@@ -8,18 +8,25 @@ import {
   statementStart,
 } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
+import type { RunningSql } from '../context.ts';
 import { LENIENT_REMEDY } from '../query.ts';
+import type { MigrationCheck } from './check.ts';
 import { compiles } from './missing-columns.ts';
 
 /** The name that TypeORM gives each key of an index that is an expression. */
 const TYPEORM_EXPRESSION = 'null';
 
+export function ruinedIndexes({ sql, quotes, options }: RunningSql): MigrationCheck {
+  const isLenient = options.lenient === true || quotes === 'names-and-texts';
+  return { prepareFor: (statement) => refuseRuinedIndex(sql, statement, isLenient) };
+}
+
 /**
- * Call this before a statement. Throws MIGRATION_FAILED if it creates an index on a column that its table lacks, as tools
+ * Throws MIGRATION_FAILED if a statement creates an index on a column that its table lacks, as tools
  * do with an index on an expression when they rebuild the table. While foreign keys are off, SQLite would take a name in
  * double quotes for a string, which only a migration that `isLenient` may do.
  */
-export function refuseRuinedIndex(sql: InternalSql, statement: string, isLenient: boolean): void {
+function refuseRuinedIndex(sql: InternalSql, statement: string, isLenient: boolean): void {
   const index = indexDefinition(statement);
   if (index === undefined) return;
   const columns = sql.texts`select name from pragma_table_xinfo(${index.table})`.flat();

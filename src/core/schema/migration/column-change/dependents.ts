@@ -2,7 +2,7 @@ import { CHANGE_PREFIX } from '../../../../common/migration-rules/index.ts';
 import { foldCase, quoteIdentifier, sameName } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
 import type { Catalog } from '../catalog.ts';
-import { firingStatement } from '../checks/safety.ts';
+import { firingStatement } from '../checks/broken-objects.ts';
 import { compile, whileCompiling } from '../judgement/compile.ts';
 import { isRejection } from '../query.ts';
 import { type ColumnUse, columnUses } from './column-uses.ts';

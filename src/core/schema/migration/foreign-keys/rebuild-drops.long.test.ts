@@ -134,6 +134,12 @@ it('a file may seed from a rebuilt parent that counts its referring rows', () =>
   expect(outcome('file', firstStep('cascade'), counting + seed)).toBe('121');
 });
 
+it('a file is told which statement puts rows back', () => {
+  expect(refusal('file', firstStep('cascade'), SAVE + REBUILD + PUT_BACK)).toMatch(
+    /^0002: statement 6 of 7 failed/,
+  );
+});
+
 describe('a function', () => {
   it.each([
     ['', '--'],

@@ -1,13 +1,15 @@
-import { namesText, QuorateError } from '../../../common/base/index.ts';
+import { namesText, QuorateError } from '../../../../common/base/index.ts';
 import {
   isInternalName,
   type Rebuild,
   type SchemaScript,
   unmatchedRecreates,
-} from '../../../common/migration-rules/index.ts';
-import { changeOf, sameName, wordsOf } from '../../../common/sql/index.ts';
-import type { InternalSql } from '../../engine/index.ts';
-import { LENIENT_REMEDY } from './query.ts';
+} from '../../../../common/migration-rules/index.ts';
+import { changeOf, sameName, wordsOf } from '../../../../common/sql/index.ts';
+import type { InternalSql } from '../../../engine/index.ts';
+import type { RunningSql } from '../context.ts';
+import { LENIENT_REMEDY } from '../query.ts';
+import type { MigrationCheck } from './check.ts';
 
 interface TableObject {
   readonly type: string;
@@ -16,19 +18,30 @@ interface TableObject {
 }
 
 /** Carries out the option `recreate`: the indexes and triggers that a rebuild drops with its table are created again. */
-export class RecreatedObjects {
+export function recreatedObjects({
+  sql,
+  name,
+  script,
+  options,
+}: RunningSql): MigrationCheck | undefined {
+  if (script === undefined)
+    return options.recreate && new RecreatedInFunction(sql, name, options.recreate);
+  return script.recreates.size === 0 ? undefined : new RecreatedInFile(sql, name, script);
+}
+
+class RecreatedInFile implements MigrationCheck {
   readonly #sql: InternalSql;
+  readonly #migration: string;
   readonly #script: SchemaScript;
   readonly #objects = new Map<Rebuild, readonly TableObject[]>();
 
-  constructor(sql: InternalSql, script: SchemaScript) {
+  constructor(sql: InternalSql, migration: string, script: SchemaScript) {
     this.#sql = sql;
+    this.#migration = migration;
     this.#script = script;
   }
 
-  /** Call this before the statement at this position. */
-  prepareFor(position: number): void {
-    if (this.#script.recreates.size === 0) return;
+  follow(_: string, execute: () => void, position: number): void {
     for (const rebuild of this.#script.rebuilds) {
       // A rename would write the table's temporary name into the definitions.
       if (position === rebuild.vacated)
@@ -38,10 +51,12 @@ export class RecreatedObjects {
         this.#objects.set(rebuild, remaining ?? []);
       }
     }
+    execute();
   }
 
-  /** Call this after the last statement. Throws MIGRATION_FAILED. */
-  finish(migration: string): void {
+  /** Throws MIGRATION_FAILED. */
+  end(): void {
+    const migration = this.#migration;
     for (const [{ table }, objects] of this.#objects) {
       if (this.#script.recreates.has(table)) createMissing(this.#sql, migration, objects);
     }
@@ -51,9 +66,10 @@ export class RecreatedObjects {
   }
 }
 
-/** The same for a function, whose rebuilds are not known beforehand. */
-export class RecreatedInFunction {
+/** A function's rebuilds are not known beforehand. */
+class RecreatedInFunction implements MigrationCheck {
   readonly #sql: InternalSql;
+  readonly #migration: string;
   readonly #tables: readonly string[];
   /** By name, the objects as they were before one of the tables was renamed, which rewrites their definitions. */
   readonly #renamed = new Map<string, TableObject>();
@@ -62,12 +78,12 @@ export class RecreatedInFunction {
   /** The objects of each table that was renamed or dropped, whether it is listed or not. */
   readonly #vacated = new Map<string, readonly TableObject[]>();
 
-  constructor(sql: InternalSql, tables: readonly string[]) {
+  constructor(sql: InternalSql, migration: string, tables: readonly string[]) {
     this.#sql = sql;
+    this.#migration = migration;
     this.#tables = tables;
   }
 
-  /** Call this before each statement. */
   prepareFor(statement: string): void {
     const change = changeOf(wordsOf(statement));
     if (change.kind !== 'rename-table' && change.kind !== 'drop-table') return;
@@ -82,8 +98,9 @@ export class RecreatedInFunction {
     }
   }
 
-  /** Call this after the last statement. Throws MIGRATION_FAILED. */
-  finish(migration: string): void {
+  /** Throws MIGRATION_FAILED. */
+  end(): void {
+    const migration = this.#migration;
     const sql = this.#sql;
     sql.asUser(() => createMissing(sql, migration, [...this.#dropped.values()]));
     const rebuilt = [...this.#vacated].filter(([name]) => exists(sql, { type: 'table', name }));
