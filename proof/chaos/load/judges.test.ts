@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { QuorateError } from '../../../src/common/base/index.ts';
-import { queryTooLong, statementTooLong } from '../../../src/core/machine/statement/failure.ts';
+import { statementTooLong } from '../../../src/core/machine/statement/failure.ts';
 import { complaint } from '../cluster/log-judge.ts';
 import { parseOptions } from '../options.ts';
 import { Answers } from './answers.ts';
@@ -50,11 +50,11 @@ describe('the ledger', () => {
     expect([mixed.anomalies.length, pure.anomalies.length]).toEqual([1, 1]);
   });
 
-  it('excuses a statement that took too long only on a node without threads', () => {
+  it('does not excuse a statement that took too long', () => {
     const ledger = new Ledger();
-    for (const { code, message } of [statementTooLong(400), queryTooLong(30_000)])
-      ledger.count(new QuorateError(code, message));
-    expect(ledger.anomalies).toEqual([expect.stringContaining('other queries were waiting')]);
+    const { code, message } = statementTooLong(400);
+    ledger.count(new QuorateError(code, message));
+    expect(ledger.anomalies).toEqual([expect.stringContaining(message)]);
   });
 
   it('finds when the first write that began after a moment was acknowledged', () => {

@@ -25,8 +25,6 @@ const EXPECTED: ReadonlySet<string> = new Set([
 export function isExpected(error: unknown): error is QuorateError {
   if (!(error instanceof QuorateError)) return false;
   if (error.code === 'SQLITE_FULL') return error.message.includes('disks are too full');
-  // Such a node limits a statement's time on the clock, which runs on while its process is stopped.
-  if (error.code === 'STATEMENT_TOO_LONG') return error.message.includes('without worker threads');
   // With a server that was slow to answer Hello the client speaks plain dqlite, which has no other code for a write
   // with an unknown outcome.
   return EXPECTED.has(error.code) || (error.code === 'SQLITE_IOERR' && error.outcome === 'unknown');

@@ -2,12 +2,11 @@ import { BoundedCache, type Clock } from '../base/index.ts';
 
 /**
  * For how long the reads of clients on sockets may hold the consensus thread, whose heartbeats and commits wait for them
- * (M8). The first four are as in `APPLICATION_LIMITS`.
+ * (M8). The first three are as in `APPLICATION_LIMITS`.
  */
 export const CONSENSUS_LIMITS = {
   readMs: 1.5,
   readOperations: 20_000,
-  pauseMs: 0.8,
   readTransactionMs: 100,
   /** A single read that takes less than this does not count: passing it on would cost this thread about as much. */
   quickReadMs: 0.06,
@@ -80,6 +79,7 @@ export class ConsensusBudget {
     const believedMs = Math.min(ms, 2 * Math.max(known?.ms ?? 0, quickReadMs / 4));
     if (known === undefined) this.#expected.set(sql, { ms: believedMs });
     else known.ms = believedMs;
+    // The read's own stopwatch ends it after `readMs` of work, so any time beyond that was a pause.
     if (!isQuick || ms > quickReadMs) this.#spend(Math.min(ms, readMs));
     return result;
   }

@@ -53,8 +53,15 @@ export class ManualClock implements Clock {
   #timers: { readonly at: number; readonly run: () => void; cancelled: boolean }[] = [];
   /** Added at each reading, so that time passes while SQL runs. */
   tickMs = 0;
+  #pause = { readings: 0, ms: 0 };
+
+  /** Lets `ms` pass at once after some more readings, as if the process had been stopped. */
+  pauseAfter(readings: number, ms: number): void {
+    this.#pause = { readings, ms };
+  }
 
   now(): number {
+    if (this.#pause.readings-- === 0) this.#now += this.#pause.ms;
     this.#now += this.tickMs;
     return this.#now;
   }

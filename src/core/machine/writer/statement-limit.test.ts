@@ -58,6 +58,33 @@ it('a query whose single operation reads many pages fails too, also in a transac
   world.run('rollback', [], { session: 1 });
 });
 
+it('a pause of the process does not count as work, and an endless statement is still stopped', () => {
+  const { world, reader } = ready();
+  const query = `${counted(500)} select max(n) from c`;
+  const write = `${counted(500)} insert into t(x) select max(n) from c`;
+  const outcome = (thread: World | ReaderWorld, sql: string, readings: number): string => {
+    world.clock.pauseAfter(readings, 20 * LIMIT_MS);
+    const request = thread.statement(sql);
+    // After a pause, the request lets others run before it ends.
+    world.clock.advance(1);
+    thread.collect();
+    return thread.code(request);
+  };
+  // The pause falls before each reading of the clock in turn.
+  for (let readings = 0; readings < 15; readings++) {
+    expect(outcome(reader, query, readings)).toBe('done');
+    expect(outcome(world, write, readings)).toBe('done');
+    expect(outcome(world, ENDLESS, readings)).toBe('STATEMENT_TOO_LONG');
+    world.settle();
+  }
+});
+
+it('a statement is stopped even if each of its steps looks like a pause', () => {
+  const { world } = ready();
+  world.clock.tickMs = 2 * LIMIT_MS;
+  expect(world.code(world.statement(ENDLESS))).toBe('STATEMENT_TOO_LONG');
+});
+
 it('time between statements does not count, and a long script lets other requests run', () => {
   const { world, reader } = ready();
   const statement = `${counted(500)} insert into t(x) select max(n) from c;`;
