@@ -1,6 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { type Disk, fromUtf8, QuorateError, utf8 } from '../common/base/index.ts';
+import { type Disk, decodeText, QuorateError, utf8 } from '../common/base/index.ts';
 import { openDirectory } from './locked-disk.ts';
 import { parseYaml, stringifyYaml } from './yaml-text.ts';
 
@@ -27,7 +27,7 @@ export async function readIdentity(disk: Disk): Promise<Identity | undefined> {
   }
   throw new QuorateError(
     'IDENTITY_DAMAGED',
-    `${disk.path}/${INFO} does not contain a valid ID and Address; correct the file, using the id and address that quorate inspect or quorate cluster list shows for this node`,
+    `${disk.path}/${INFO} does not contain a valid ID and Address; correct the file and save it as UTF-8, using the id and address that quorate inspect or quorate cluster list shows for this node`,
   );
 }
 
@@ -50,7 +50,7 @@ export async function writeIdentity(disk: Disk, identity: Identity, name = INFO)
   await replaceText(disk, name, text);
 }
 
-/** Reads a small text file. Returns '' if it is larger than 64 KiB, and undefined if it does not exist. */
+/** Reads a small text file. Returns '' if it is larger than 64 KiB or is not text, and undefined if it does not exist. */
 export async function readText(disk: Disk, name: string): Promise<string | undefined> {
   const entry = (await disk.list()).find((file) => file.name === name);
   if (entry === undefined) return undefined;
@@ -59,9 +59,17 @@ export async function readText(disk: Disk, name: string): Promise<string | undef
   try {
     const bytes = new Uint8Array(entry.sizeBytes);
     const length = await file.read(0, bytes);
-    return fromUtf8(bytes.subarray(0, length));
+    return textOrNothing(bytes.subarray(0, length));
   } finally {
     await file.close();
+  }
+}
+
+function textOrNothing(bytes: Uint8Array): string {
+  try {
+    return decodeText(bytes);
+  } catch {
+    return '';
   }
 }
 

@@ -5,6 +5,7 @@ import { directoryForFile } from '../../test/support/temporary-directory.ts';
 import { credentialSources } from '../app/credentials/credential-files.ts';
 import { CommandInput } from './command-input.ts';
 import { parseTokens, tokensOf } from './http-options.ts';
+import { UsageError } from './index.ts';
 
 const root = directoryForFile('tokens');
 
@@ -12,8 +13,6 @@ const LINES = ['#staging', '#', '', '  one  # für Zoë', '\t# old: three', 'tw#
 const ENCODINGS: Record<string, (text: string) => Uint8Array> = {
   'UTF-8': (text) => Buffer.from(text),
   'UTF-8 with a BOM': (text) => Buffer.from(`\ufeff${text}`),
-  'Windows-1252': (text) => Buffer.from(text, 'latin1'),
-  'UTF-16LE': (text) => Buffer.from(text, 'utf16le'),
   'UTF-16LE with a BOM': (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
   'UTF-16BE with a BOM': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
 };
@@ -33,6 +32,19 @@ test.each(Object.entries(ENCODINGS))(
     }
   },
 );
+
+test.each<[BufferEncoding, string]>([
+  ['latin1', 'line 4 is not valid UTF-8 at character 11'],
+  ['utf16le', 'line 1 has a NUL character, as in UTF-16 without a byte-order mark'],
+])('a token file in %s is refused with the place, and not quoted', (encoding, place) => {
+  const file = join(root, 'other');
+  writeFileSync(file, LINES.join('\n'), encoding);
+  expect(() => tokensOf(file, '--http-token-file')).toThrow(
+    new UsageError(
+      `--http-token-file: cannot read ${file}: ${place}; save the file as text in UTF-8`,
+    ),
+  );
+});
 
 test.each(['Bearer secret', 'sécret', '//staging', ';staging', '--staging', '[staging]', '====='])(
   'the line "%s" is refused by its number, and not quoted',

@@ -28,8 +28,12 @@ export function tlsOf(input: CommandInput): TlsFiles | undefined {
   // Warn of a world-readable key only on a terminal, because a script may parse stdout and stderr as one stream.
   if (process.stderr.isTTY) warnIfKeyIsWorldReadable(input);
   return {
-    cert: contentOf(cert, '--cert'),
-    key: contentOf(key, '--key'),
-    ca: input.parsed('ca', contentOf),
+    cert: pemIn(cert, '--cert'),
+    key: pemIn(key, '--key'),
+    ca: input.parsed('ca', pemIn),
   };
+}
+
+function pemIn(file: string, option: string): string {
+  return contentOf(file, option, 'It must be in PEM format, not DER or PKCS #12');
 }

@@ -99,7 +99,7 @@ async function readSurvivor(
   encryptionKey?: string,
 ): Promise<Survivor> {
   const found = await stat(name).catch(() => undefined);
-  if (found?.isFile() === true) return survivorInFile(name, settingsText(await readFile(name)));
+  if (found?.isFile() === true) return survivorInFile(name, await readFile(name));
   const position = POSITION.exec(name);
   if (found === undefined && position !== null) {
     const [, given = name, lastTerm, lastIndex] = position;
@@ -111,8 +111,9 @@ async function readSurvivor(
   return { ...report, name, dir: name, id: report.owner?.id };
 }
 
-function survivorInFile(name: string, text: string): Survivor {
+function survivorInFile(name: string, bytes: Uint8Array): Survivor {
   try {
+    const text = settingsText(bytes);
     const { id, cluster, lastTerm, lastIndex, members, ok, isDamaged } = JSON.parse(text);
     if (!Number.isSafeInteger(lastTerm) || !Number.isSafeInteger(lastIndex)) throw new Error();
     return {

@@ -7,6 +7,7 @@ import {
   printable,
   QuorateError,
   readJson,
+  settingsText,
   text,
 } from '../../common/base/index.ts';
 import { systemClock, timeLimit, unlessAborted } from '../../common/platform/index.ts';
@@ -110,7 +111,7 @@ async function ofRole({
 
 /** Reads the file each time, since Kubernetes replaces the token before it expires. */
 async function tokenIn(file: string): Promise<string> {
-  return (await readFile(file, 'utf8')).trim();
+  return settingsText(await readFile(file)).trim();
 }
 
 async function ask(url: URL, request: RequestInit): Promise<string> {

@@ -58,7 +58,7 @@ export class Script {
     const name = this.#name ?? 'standard input';
     const text = decodedText(chunks, { name, encoding: session.encoding });
     try {
-      for await (const { lines, first } of linesOf(text)) {
+      for await (const { lines, first } of linesOf(text, name)) {
         session.output.progress.show(() => `${name} line ${first}`);
         await this.add(lines, first);
         if (session.hasQuit) return;

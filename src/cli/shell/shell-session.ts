@@ -15,7 +15,7 @@ import { isConnectionGone } from './script-errors.ts';
 export class ShellSession {
   readonly source: ClusterDatabase | BackupConnection;
   readonly output: Output;
-  /** Encoding of input files without a byte-order mark; undefined = detect UTF-8 or UTF-16 from the bytes. */
+  /** Encoding of input files without a byte-order mark; undefined = UTF-8. */
   encoding: string | undefined;
   isTimed = false;
   /** Set by `.quit`, which may also set `exitCode`. */

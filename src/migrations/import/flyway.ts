@@ -1,7 +1,7 @@
 import { SQL_FILE } from './contents.ts';
 import { inOrder, type MigrationFile } from './order.ts';
 import { refusePlaceholder } from './placeholder.ts';
-import { folderError } from './text.ts';
+import { decoded, folderError } from './text.ts';
 import type { FolderText, MigrationFiles } from './types.ts';
 
 const KIND = '(?:\\.(expand|data|contract|breaking))?';
@@ -54,7 +54,7 @@ export function flywayFiles(directory: string, paths: readonly string[]): Migrat
 export async function refuseSettings(files: MigrationFiles, script: FolderText): Promise<void> {
   const { source } = script;
   const bytes = await files.read(`${source}.conf`).catch(() => new Uint8Array());
-  const settings = new TextDecoder().decode(bytes);
+  const settings = decoded(`${source}.conf`, bytes);
   const condition = settingOf(settings, 'shouldExecute');
   if (condition !== undefined && condition.toLowerCase() !== 'true') {
     const why =

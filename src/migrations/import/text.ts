@@ -1,4 +1,4 @@
-import { printable, QuorateError } from '../../common/base/index.ts';
+import { decodeText, messageOf, printable, QuorateError } from '../../common/base/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import type { FolderText, MigrationFiles } from './types.ts';
 
@@ -25,10 +25,16 @@ export async function readText(files: MigrationFiles, source: string): Promise<F
       `the file is larger than ${FILE_BYTES_MAX} bytes; split the migration`,
     );
   }
-  const text = normalised(decoded(source, bytes));
+  // Checkouts change line ends, so they must not change a checksum.
+  const text = decoded(source, bytes).replaceAll('\r\n', '\n');
   // SQLite would stop reading the text at a NUL character.
   if (text.includes('\0')) {
     throw folderError(source, 'the file contains a NUL character; save it as UTF-8 text');
+  }
+  // SQLite would read everything after the first `--` as one comment.
+  if (text.includes('\r') && text.includes('--') && !text.includes('\n')) {
+    const why = 'its lines end with CR alone; save it with LF or CR LF, which keeps its checksum';
+    throw folderError(source, why);
   }
   return { source, text, fileDigest: digestOf(bytes), lineEndDigests: lineEndDigests(text) };
 }
@@ -39,35 +45,11 @@ export function lineEndDigests(text: string): readonly string[] {
   return [lines, lines.replaceAll('\n', '\r\n')].map((each) => digestOf(each));
 }
 
-/**
- * Detects the encoding. Notepad and PowerShell's `>` write UTF-16, and other tools write it without a byte order mark.
- * SQL begins with an ASCII character, so one of the first two bytes is then zero.
- */
-function encodingOf([first, second]: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
-  return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : 'utf-8';
-}
-
-function decoded(source: string, bytes: Uint8Array): string {
-  const encoding = encodingOf(bytes);
+/** Returns the text of a file's bytes. Throws MIGRATION_FOLDER. */
+export function decoded(source: string, bytes: Uint8Array): string {
   try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
+    return decodeText(bytes);
   } catch (cause) {
-    // Find the first invalid line. It usually has a letter that an older editor saved in its own code page.
-    const lines = new TextDecoder().decode(bytes).split('\n');
-    const broken = lines.findIndex((line) => line.includes('\ufffd'));
-    const place = broken < 0 ? '' : ` in line ${broken + 1}`;
-    const why = `the file is not valid ${encoding.toUpperCase()}${place}; save it as UTF-8`;
-    throw folderError(source, why, cause);
+    throw folderError(source, messageOf(cause), cause);
   }
-}
-
-/**
- * Returns the text with LF as line ends, because checkouts change them. This includes lines that end with CR alone, as
- * on old Macs: SQLite would read everything after the first `--` as one comment.
- */
-function normalised(text: string): string {
-  const lines = text.replaceAll('\r\n', '\n');
-  const isOld = lines.includes('\r') && lines.includes('--') && !lines.includes('\n');
-  return isOld ? lines.replaceAll('\r', '\n') : lines;
 }

@@ -1,16 +1,14 @@
-import { isUtf8 } from 'node:buffer';
-import { TextDecoder } from 'node:util';
 import { fileKind } from '../../../backups/index.ts';
 import {
-  encodingFromBom,
-  guessEncoding,
+  BOM_BYTES_MAX,
+  ChunkDecoder,
+  InvalidText,
   QuorateError,
   shellCommand,
 } from '../../../common/base/index.ts';
 import { UsageError } from '../../../settings/index.ts';
 
-/** Length of the longest byte-order mark. */
-const BOM_BYTES_MAX = 3;
+const LINE_FEED = 0x0a;
 const SHOWN_LENGTH = 60;
 
 /** Name of a file in messages, and its encoding if the user has named it. */
@@ -37,62 +35,49 @@ export function encodingOf(name: string): string {
   }
 }
 
-/**
- * Decodes a stream of bytes. The encoding comes from the byte-order mark, else from the user, else it is UTF-16 if
- * there are many zero bytes, else UTF-8. Invalid UTF-8 is refused rather than guessed at, because any bytes are valid
- * in Windows-1252 and similar encodings.
- */
+/** Decodes a stream of bytes. Throws UndecodableFile. */
 export async function* decodedText(
   chunks: AsyncIterable<Uint8Array>,
   { name, encoding }: TextOptions,
 ): AsyncGenerator<string, void, undefined> {
-  let decoder: TextDecoder | undefined;
-  let line = 1;
-  /** Number of characters of the current line that are decoded. */
-  let column = 0;
-  const decode = (bytes: Uint8Array, stream: boolean): string => {
+  let decoder: ChunkDecoder | undefined;
+  const decode = (bytes: Uint8Array, isLast: boolean): string => {
     if (decoder === undefined) refuseOtherFiles(bytes, name);
-    decoder ??= new TextDecoder(encodingFromBom(bytes) ?? encoding ?? guessEncoding(bytes), {
-      fatal: true,
-    });
+    decoder ??= new ChunkDecoder(bytes, encoding);
     try {
-      const text = decoder.decode(bytes, { stream });
-      const lines = text.split('\n');
-      line += lines.length - 1;
-      column = (lines.length === 1 ? column : 0) + (lines.at(-1)?.length ?? 0);
-      return text;
-    } catch {
-      if (decoder.encoding === 'utf-8') throw notUtf8(bytes, name, line, column);
-      throw new UndecodableFile(`${name} line ${line} is not valid ${decoder.encoding}`);
+      return decoder.decode(bytes, isLast);
+    } catch (error) {
+      if (!(error instanceof InvalidText)) throw error;
+      const remedy = remedyFor(error, bytes, decoder.encoding);
+      throw new UndecodableFile(`${name} ${error.message}. ${remedy}`);
     }
   };
-  // Buffer the first chunks until there are enough bytes to detect the encoding.
+  // Buffer the first chunks until there are enough bytes for a byte-order mark.
   const waiting: Uint8Array[] = [];
   for await (const chunk of chunks) {
     waiting.push(chunk);
     if (decoder === undefined && Buffer.concat(waiting).length <= BOM_BYTES_MAX) continue;
-    yield decode(Buffer.concat(waiting.splice(0)), true);
+    yield decode(Buffer.concat(waiting.splice(0)), false);
   }
-  yield decode(Buffer.concat(waiting), false);
+  yield decode(Buffer.concat(waiting), true);
 }
 
-/** Builds the error that names the first invalid UTF-8 in `bytes`, which follow `column` characters of line `first`. */
-function notUtf8(bytes: Uint8Array, name: string, first: number, column: number): QuorateError {
-  const text = Buffer.from(bytes).toString('latin1');
-  // The chunk may begin with the rest of a character, which is no fault.
-  const lines = (first > 1 || column > 0 ? text.replace(/^[\x80-\xbf]{1,3}/, '') : text).split(
-    '\n',
-  );
-  const at = Math.max(
-    0,
-    lines.findIndex((line) => !isUtf8(Buffer.from(line, 'latin1'))),
-  );
-  const bad = Buffer.from(lines[at], 'latin1');
-  const character = (at === 0 ? column : 0) + Math.max(0, bad.toString().indexOf('\ufffd')) + 1;
-  const shown = new TextDecoder('windows-1252').decode(bad).trim().slice(0, SHOWN_LENGTH);
-  return new UndecodableFile(
-    `${name} line ${first + at} is not valid UTF-8 at character ${character}. Read as Windows-1252, the line is "${shown}". If that looks right, pass --encoding windows-1252 (or type .encoding windows-1252 in the shell). Otherwise specify the correct encoding, or save the file as UTF-8`,
-  );
+function remedyFor({ offset }: InvalidText, chunk: Uint8Array, encoding: string): string {
+  const pass = (name: string): string =>
+    `pass --encoding ${name} (or type .encoding ${name} in the shell)`;
+  const general = 'specify the correct encoding with --encoding, or save the file as UTF-8';
+  if (offset === undefined)
+    return `If that is its encoding, ${pass('utf-16le')}. Otherwise ${general}`;
+  if (encoding !== 'utf-8') return `Check that the file is complete, and ${general}`;
+  const shown = new TextDecoder('windows-1252').decode(lineAt(chunk, offset));
+  return `Read as Windows-1252, the line is "${shown.trim().slice(0, SHOWN_LENGTH)}". If that looks right, ${pass('windows-1252')}. Otherwise ${general}`;
+}
+
+/** Returns the line in which a fault was noticed at `offset`. That may be the line feed behind an incomplete character. */
+function lineAt(chunk: Uint8Array, offset: number): Uint8Array {
+  const start = chunk.subarray(0, offset).lastIndexOf(LINE_FEED) + 1;
+  const end = chunk.indexOf(LINE_FEED, offset);
+  return chunk.subarray(start, end < 0 ? chunk.length : end);
 }
 
 function refuseOtherFiles(head: Uint8Array, name: string): void {

@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { decodedText } from './encoding.ts';
@@ -11,7 +12,7 @@ async function lines(bytes: Uint8Array, size = bytes.length, encoding?: string):
   }
   const found: string[] = [];
   const text = decodedText(pieces(), { name: 'a.sql', encoding });
-  for await (const group of linesOf(text)) {
+  for await (const group of linesOf(text, 'a.sql')) {
     expect(group.first).toBe(found.length + 1);
     found.push(...group.lines);
   }
@@ -27,20 +28,43 @@ describe('input is the same in any encoding', () => {
     ['UTF-8', Buffer.from(TEXT)],
     ['with a byte-order mark', Buffer.from(`\ufeff${TEXT}`)],
     ['with line ends of Unix', Buffer.from(TEXT.replaceAll('\r', ''))],
-    ['with those of the old Macintosh', Buffer.from(TEXT.replaceAll('\n', ''))],
     ['UTF-16', Buffer.from(`\ufeff${TEXT}`, 'utf16le')],
     ['UTF-16, big-endian', bigEndian(`\ufeff${TEXT}`)],
-    ['UTF-16 without a mark', Buffer.from(TEXT, 'utf16le')],
-    ['UTF-16, big-endian, without a mark', bigEndian(TEXT)],
-  ])('%s', async (name, bytes) => {
+  ])('%s', async (_name, bytes) => {
     expect(await lines(bytes)).toEqual(LINES);
-    // Without a line feed near the beginning nothing tells what a carriage return is.
-    if (name.includes('Macintosh')) return;
     for (const size of [1, 3, 20]) expect(await lines(bytes, size)).toEqual(LINES);
   });
 });
 
+test.each([TEXT, 'Имя\nЗоя\n', 'select 1'])(
+  'UTF-16 without a mark is refused before its first line, and read if it is named: %j',
+  async (text) => {
+    const written = { 'utf-16le': Buffer.from(text, 'utf16le'), 'utf-16be': bigEndian(text) };
+    for (const [encoding, bytes] of Object.entries(written)) {
+      const decoded = decodedText(Readable.from([bytes]), { name: 'a.sql', encoding: undefined });
+      await expect(decoded.next()).rejects.toThrow(/^a\.sql line 1 has a NUL.*--encoding utf-16le/);
+      expect(await lines(bytes, 3, encoding)).toEqual(await lines(Buffer.from(text)));
+    }
+  },
+);
+
+test('a NUL character is data after the first line, or if the encoding is named', async () => {
+  expect(await lines(Buffer.from('a\nb\0'))).toEqual(['a', 'b\0']);
+  expect(await lines(Buffer.from('a\0'), 2, 'utf-8')).toEqual(['a\0']);
+});
+
+test.each(["-- it's first\rselect 1;\r", '.mode csv\rselect 1;', '# first\rselect 1;\r\n'])(
+  'lines that end with CR alone are refused, since the first could hide the others: %j',
+  async (text) => {
+    for (const size of [1, text.length])
+      await expect(lines(Buffer.from(text), size)).rejects.toThrow(
+        'a.sql has lines that end with CR',
+      );
+  },
+);
+
 test('a carriage return that is data remains', async () => {
+  expect(await lines(Buffer.from("select 'a\rb';\r"))).toEqual(["select 'a\rb';"]);
   const text = "insert into t\nvalues('a\r\nb\rc\u2028d');";
   expect(await lines(Buffer.from(text))).toEqual(text.split('\n'));
 });

@@ -1,4 +1,5 @@
 import { isBlank, tokens } from '../../../common/sql/index.ts';
+import { UndecodableFile } from './encoding.ts';
 
 /** Lines that arrived together, without their line endings. */
 export interface LineGroup {
@@ -9,12 +10,12 @@ export interface LineGroup {
 
 /**
  * Splits a stream of text into lines. If the first line ends with CRLF, a CR before any LF is part of the line ending;
- * otherwise it is data.
+ * otherwise it is data. Throws UndecodableFile, with `name` in its message, if lines end with CR alone.
  */
 export async function* linesOf(
   pieces: AsyncIterable<string>,
+  name: string,
 ): AsyncGenerator<LineGroup, void, undefined> {
-  let newline = '\n';
   let ending: string | undefined;
   let first = 1;
   /** Chunks of the current line, whose line break has not arrived yet. */
@@ -23,30 +24,36 @@ export async function* linesOf(
     ending === '\r\n' && line.endsWith('\r') ? line.slice(0, -1) : line;
   for await (const piece of pieces) {
     if (piece === '') continue;
-    if (first === 1 && begun.length === 0 && hasCrLineEndings(piece)) newline = '\r';
-    const lines = piece.split(newline);
+    const lines = piece.split('\n');
     const rest = lines.pop() ?? '';
     if (lines.length > 0) {
       lines[0] = begun.join('') + lines[0];
       begun = [];
-      ending ??= lines[0].endsWith('\r') ? '\r\n' : newline;
+      ending ??= endingOf(lines[0], name);
       yield { lines: lines.map(finished), first };
       first += lines.length;
     }
     if (rest !== '') begun.push(rest);
   }
-  if (begun.length > 0) yield { lines: [finished(begun.join(''))], first };
+  if (begun.length === 0) return;
+  const last = begun.join('');
+  ending ??= endingOf(last, name);
+  yield { lines: [finished(last)], first };
 }
 
-/** Whether lines end with a lone CR, as on classic Mac OS. False if the first CR is inside an SQL string literal. */
-function hasCrLineEndings(text: string): boolean {
-  const at = text.indexOf('\r');
-  return (
-    at >= 0 &&
-    at < text.length - 1 &&
-    !text.includes('\n') &&
-    text.slice(0, at).split("'").length % 2 === 1
-  );
+/**
+ * Returns how the first line ends. A file whose lines end with CR alone is all one line, in which a comment would silently
+ * hide the rest. So a CR within that line is refused, unless it is in quotes.
+ */
+function endingOf(line: string, name: string): string {
+  const inner = line.trimEnd();
+  for (const token of inner.includes('\r') ? tokens(inner) : []) {
+    if (!isBlank(token) || !inner.slice(token.start, token.end).includes('\r')) continue;
+    throw new UndecodableFile(
+      `${name} has lines that end with CR alone; save the file with LF or CR LF as line ends`,
+    );
+  }
+  return line.endsWith('\r') ? '\r\n' : '\n';
 }
 
 /** Joins a statement into one line. Drops `--` comments, which would otherwise hide the rest of the line. */
