@@ -67,7 +67,7 @@ function remedyFor({ offset }: InvalidText, chunk: Uint8Array, encoding: string)
     `pass --encoding ${name} (or type .encoding ${name} in the shell)`;
   const general = 'specify the correct encoding with --encoding, or save the file as UTF-8';
   if (offset === undefined)
-    return `If that is its encoding, ${pass('utf-16le')}. Otherwise ${general}`;
+    return `If that is its encoding, ${pass('utf-16le')} for a file from Windows, or utf-16be if its first byte is 0. Otherwise ${general}`;
   if (encoding !== 'utf-8') return `Check that the file is complete, and ${general}`;
   const shown = new TextDecoder('windows-1252').decode(lineAt(chunk, offset));
   return `Read as Windows-1252, the line is "${shown.trim().slice(0, SHOWN_LENGTH)}". If that looks right, ${pass('windows-1252')}. Otherwise ${general}`;
