@@ -1,7 +1,6 @@
 // Checks documents: links inside the repository lead to existing files and headings, as do the pages that code and alert
-// rules name; none of them leads to a page that has moved; the index lists every page; the manual names commits only
-// where it compares releases; no text names a path of the machine on which it was written; and shell commands can be
-// pasted into both bash and zsh.
+// rules name; the index lists every page; the manual names no commits, except to tell releases apart; no text names a
+// path of the machine on which it was written; and shell commands can be pasted into both bash and zsh.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
 import process from 'node:process';
@@ -12,8 +11,8 @@ import { shellProblems } from './shell-blocks.js';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
 const SKIPPED = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.tmp']);
-/** Pages that may name commits, which are the releases themselves. */
-const WITH_COMMITS = new Set(['docs/reference/earlier-builds.md']);
+/** The page that tells the builds of 0.1.0 apart, which only their commits can. */
+const WITH_COMMITS = 'docs/changelog/before-0.5.0.md';
 /** Seven or eight hex digits with both a letter and a digit, as a word of their own. */
 const COMMIT = /(?<![\w-])(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7,8}(?![\w-])/;
 const DOCUMENT = /\.md$/;
@@ -25,8 +24,6 @@ const TEXT_FILE = /(?:\.(?:[cm]?[jt]sx?|json|ya?ml|md|sh|sql|service|env)|Docker
 const NAMED_PAGE = /(?:\bdocs\/(?<!:\/\/\S*)|\bsee: ')([\w/-]+\.md)(?:#([\w-]+))?/g;
 const anchorsByDocument = new Map();
 const errors = [];
-/** These only point to other pages. They exist because messages of earlier releases name them. */
-const moved = files('docs', DOCUMENT).filter((name) => /^# This page has moved$/m.test(read(name)));
 
 function read(name) {
   return readFileSync(join(root, name), 'utf8');
@@ -52,7 +49,6 @@ function isManual(name) {
 
 function checkTarget(name, target, anchor) {
   if (!existsSync(join(root, target))) errors.push(`${name}: no ${target}`);
-  else if (moved.includes(target)) errors.push(`${name}: ${target} has moved`);
   else if (anchor !== undefined && DOCUMENT.test(target)) {
     if (!anchorsByDocument.has(target)) anchorsByDocument.set(target, anchors(read(target)));
     if (!anchorsByDocument.get(target).includes(anchor))
@@ -69,14 +65,13 @@ for (const name of files('.', DOCUMENT)) {
   for (const problem of shellProblems(text)) errors.push(`${name}: ${problem}`);
   const path = text.match(/(?:^|[\s`(])\/(?:work|root|home)\/\S*/);
   if (path) errors.push(`${name}: names ${path[0].trim()}`);
-  const commit = isManual(name) && !WITH_COMMITS.has(name) && text.match(COMMIT);
-  if (commit)
-    errors.push(`${name}: move what it says of ${commit[0]} to docs/reference/earlier-builds.md`);
+  const commit = isManual(name) && name !== WITH_COMMITS && text.match(COMMIT);
+  if (commit) errors.push(`${name}: name a release instead of the commit ${commit[0]}`);
 }
 
 const listed = SECTIONS.flatMap(({ pages }) => pages.map(({ path }) => path));
 for (const page of files('docs', DOCUMENT).filter(isManual)) {
-  if (![INDEX, ...listed, ...moved].includes(page)) errors.push(`${page}: list it in ${INDEX}`);
+  if (![INDEX, ...listed].includes(page)) errors.push(`${page}: list it in ${INDEX}`);
 }
 
 for (const name of NAMING_PAGES.flatMap((folder) => files(folder, TEXT_FILE))) {

@@ -74,7 +74,7 @@ export function differences(
       const text =
         `${file} was applied by an earlier version of Quorate, which took a comment for the start of an up or down section, ` +
         'and so ran other statements than a new database gets. Correct this database, and then rerecord the migration ' +
-        '(docs/reference/earlier-builds.md#a-comment-was-taken-for-a-section)';
+        '(docs/migrations/troubleshoot-migrations.md#a-comment-was-taken-for-a-section)';
       return { text, command: ['rerecord', name] };
     }
     const doubt = step?.origin?.notices?.find(({ code }) => code === 'T6');

@@ -165,8 +165,8 @@ export type KnownErrorCode =
   | 'TRANSACTION_OPEN'
   // The statement with its parameters, or the HTTP request, is larger than `clientMessageBytes`. Split it.
   | 'MESSAGE_TOO_LARGE'
-  // The transaction changed more than `transactionBytes`, or more than `singleEntryBytes` in a
-  // [mixed cluster](docs/reference/earlier-builds.md#restrictions-in-a-mixed-cluster). Split it into smaller
+  // The transaction changed more than `transactionBytes`, or more than `singleEntryBytes`
+  // [beside a C dqlite node](docs/reference/dqlite-differences.md#restrictions-while-a-c-node-is-a-member). Split it into smaller
   // transactions. For [a restore or copy](docs/operate/restore-a-database.md#large-databases) and for
   // [VACUUM](docs/operate/free-disk-space.md), which cannot be split, the message names another way.
   | 'TX_TOO_LARGE'
@@ -200,12 +200,12 @@ export type KnownErrorCode =
   // you drop it.
   | 'DROP_CASCADES'
   // A database, for example one being restored or copied, is larger than [`databasePages`](docs/reference/limits.md):
-  // raise the limit. Or it is too large for a member of a
-  // [mixed cluster](docs/reference/earlier-builds.md#restrictions-in-a-mixed-cluster): upgrade that member. An ordinary
+  // raise the limit. Or it is too large for
+  // [a C dqlite member](docs/reference/dqlite-differences.md#restrictions-while-a-c-node-is-a-member): replace that member. An ordinary
   // write that exceeds `databasePages` fails with `SQLITE_FULL`.
   | 'DATABASE_TOO_LARGE'
   // The server or the adapter does not support this operation. See the
-  // [restrictions in a mixed cluster](docs/reference/earlier-builds.md#restrictions-in-a-mixed-cluster).
+  // [restrictions beside C dqlite nodes](docs/reference/dqlite-differences.md).
   | 'NOT_SUPPORTED'
   //
   // Section: SQLite errors
