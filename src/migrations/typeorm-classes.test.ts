@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { deploymentsForFile } from '../../test/support/migrations/deployments.ts';
-import { adoptHistory, codeMigration, type Migrations, verifySchema } from './index.ts';
+import { codeMigration, type Migrations, verifySchema } from './index.ts';
 
 /* The package `typeorm` is not installed here. test/interop/migration-tools.test.ts compares with its own migrator. */
 
@@ -79,14 +79,6 @@ describe('an index file', () => {
       '1,2,index,3',
     );
     expect((await verifySchema(db, { migrations: [next] })).filter(({ ok }) => !ok)).toEqual([]);
-  });
-
-  test('may still be named as the end of a baseline', async () => {
-    const { db, deploy } = newTarget();
-    await db.execute('create table plan (price)');
-    const list = await withIndex(CENTS);
-    expect(await adoptHistory(db, list, { at: 'index' })).toMatchObject({ outcome: 'adopted' });
-    expect(await deploy(list)).toBe('applied');
   });
 });
 

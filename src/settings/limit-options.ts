@@ -15,7 +15,7 @@ const HELP = {
   databaseNameBytes: "maximum length of a new database's name",
   transactionBytes: 'maximum total size of the pages that one transaction changes',
   singleEntryBytes:
-    'maximum size of a transaction while any member runs an older release or C dqlite; ignored if --transaction-bytes is set',
+    'maximum size of a transaction while any member runs C dqlite; ignored if --transaction-bytes is set',
   clientMessageBytes: 'maximum size of a statement together with its parameters',
   bufferedResultBytes:
     'maximum size of the result of a RETURNING clause, or of a query in a write transaction',

@@ -91,7 +91,7 @@ async function ticketOf(page: URL, response: IncomingMessage): Promise<string> {
   if (status === 404) {
     throw new QuorateError(
       'NO_DASHBOARD',
-      `${page.origin} does not serve a dashboard: the node was started with --http-dashboard off, or runs an older release`,
+      `${page.origin} does not serve a dashboard: the node was started with --http-dashboard off`,
     );
   }
   const answer: { ticket?: unknown; message?: unknown; code?: unknown } = parsed(text);

@@ -22,16 +22,16 @@ export interface DryRunReport {
 export interface TableFacts {
   readonly name: string;
   readonly hasTrigger: boolean;
-  /** Whether the table is STRICT. Older versions of Quorate do not say. */
+  /** Whether the table is STRICT; undefined for a virtual table. */
   readonly isStrict?: boolean | undefined;
   /** The other tables whose rows are deleted or updated when a row of this one is deleted. */
   readonly dependents: readonly string[];
   /** The indexes and triggers that are gone after the migration, although it does not name them. */
   readonly lost: readonly string[];
-  /** The columns whose values are lost while others of their rows are kept, as they are written. Older versions of Quorate do not say. */
-  readonly lostColumns?: readonly string[] | undefined;
-  /** The collations, CHECKs and conditions of unique indexes that are gone, in words. Older versions of Quorate do not say. */
-  readonly lostRules?: readonly string[] | undefined;
+  /** The columns whose values are lost while others of their rows are kept, as they are written. */
+  readonly lostColumns: readonly string[];
+  /** The collations, CHECKs and conditions of unique indexes that are gone, in words. */
+  readonly lostRules: readonly string[];
 }
 
 /** The tables and views that a migration touches, in lower case. '*' stands for all. */
@@ -41,8 +41,8 @@ export interface Footprint {
   readonly writes: readonly string[];
   /** Those of which it changes the definition, an index or a trigger. */
   readonly defines: readonly string[];
-  /** The definitions that it removes and adds, and the values that it loses, in words. Older versions of Quorate do not say. */
-  readonly changes?: readonly string[] | undefined;
+  /** The definitions that it removes and adds, and the values that it loses, in words. */
+  readonly changes: readonly string[];
 }
 
 /** What one migration did in a dry run. */
@@ -58,7 +58,7 @@ export interface MigrationDryRun {
   readonly fix?: string | undefined;
   /** How a migration that needs no pause still affects older code. */
   readonly cautions?: readonly string[] | undefined;
-  /** The tables that the migration names, and that existed before it. Older versions of Quorate do not say. */
+  /** The tables that the migration names, and that existed before it. */
   readonly tables?: readonly TableFacts[] | undefined;
   /**
    * For a column change, the NOT NULL and COLLATE clauses that the new columns lack.
@@ -103,7 +103,7 @@ export interface MigrationDryRun {
   readonly whyNotOnline?: string | undefined;
   /** Tables whose number of rows changed, a renamed one under its new name; null = the table does not exist. */
   readonly rows: readonly RowChange[];
-  /** What the actions of foreign keys have done. Missing if that was not counted, as by an older version of Quorate. */
+  /** What the actions of foreign keys have done. Missing if that was not counted. */
   readonly keyActions?: readonly KeyAction[] | undefined;
   /** Number of rows whose foreign key points nowhere, in the tables that the pending migrations can affect. */
   readonly violationsBefore: number;
@@ -113,11 +113,8 @@ export interface MigrationDryRun {
   /** For a backfill: number of batches and of changed rows. */
   readonly batches: number;
   readonly changedRows: number;
-  /**
-   * Statements that older releases send and that this migration would break or change. Missing if the node that did the
-   * dry run is too old to check them.
-   */
-  readonly broken?: readonly BrokenStatement[];
+  /** Statements that older releases of the application send, and that this migration would break or change. */
+  readonly broken: readonly BrokenStatement[];
 }
 
 /** Whether a failure proves nothing, because another namespace's migration or a contract's code may have to run first. */

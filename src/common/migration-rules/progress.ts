@@ -8,7 +8,7 @@ export type MigrationStage = 'copying' | 'indexing' | 'comparing' | 'repeating';
 export interface MigrationProgress {
   /** Number of rows that a backfill has changed in its current pass over the table, or that an online migration has copied. */
   readonly done: number;
-  /** Missing during the first pass of a backfill, and if the leader runs 0.6.0 or older. */
+  /** Missing during the first pass of a backfill. */
   readonly stage?: MigrationStage | undefined;
   /** Estimated number of rows that are left in this stage. For 'repeating', the number that `verify` has last counted. */
   readonly remaining?: number | undefined;

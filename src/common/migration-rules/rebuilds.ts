@@ -50,7 +50,7 @@ export function recreatedTables(
     // `rebuildTable` does not quote the name, whatever characters it has.
     const named = rebuilds.filter(({ table }) => table === foldCase(value));
     if (!isLenient) return named.length > 0 ? value : listedNames(value);
-    // Version 0.4.0 has ignored every other form, so a later file may create the same indexes.
+    // In a lenient file no other form has an effect, since a later file of its history may create the same indexes.
     const beginsLine = start === 0 || sql[start - 1] === '\n';
     return beginsLine && named.some(({ vacated, dropped }) => vacated === dropped) ? value : [];
   });

@@ -3,8 +3,8 @@ import { type Change, changeOf, foldCase, splitStatements, wordsOf } from '../sq
 /**
  * Returns the old names, in lower case, of the tables and columns that a migration's SQL renames. The list is empty if
  * older code evidently cannot keep them, because the SQL also drops a table or column, or reuses one of these names.
- * This only tells whether a migration that is stated to be `expand` needs old names, which older versions of Quorate
- * must know before it runs. What it really renames, the leader finds out (`schema/migration/table-tracker.ts`).
+ * This only tells whether a migration that is stated to be `expand` needs old names, which its manifest
+ * must say before it runs. What it really renames, the leader finds out (`schema/migration/table-tracker.ts`).
  */
 export function renamedNames(sql: string): readonly string[] {
   if (!foldCase(sql).includes('rename')) return [];

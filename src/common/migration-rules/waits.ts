@@ -244,8 +244,8 @@ export function olderParticipants(
 export type Permission = 'finalized' | 'override-fence' | 'skip-dry-run';
 
 /**
- * Returns the key under which a permission for one migration is stored. Older versions of Quorate use `permission`
- * alone as the key, and so keep only the newest one.
+ * Returns the key under which a permission for one migration is stored. A database may also have one under the key
+ * `permission` alone, with the migration's name as its value.
  */
 export function permissionKey(permission: Permission, migration: string): string {
   return `${permission} ${migration}`;

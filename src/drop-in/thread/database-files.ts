@@ -143,7 +143,7 @@ async function databaseOf(
     return file.name;
   }
   const placeholder = placeholderOf(file.realPath);
-  // The placeholders of older releases have neither a name nor a path.
+  // A stored placeholder may have neither a name nor a path.
   if (
     content === 'placeholder' &&
     (placeholder === undefined || placeholder.path === file.realPath)
@@ -171,8 +171,8 @@ async function admitSecondFile(
 ): Promise<void> {
   const mayShare =
     (await records.isOfSamePackage(name)) ||
-    // In the older release only a file's name counted, so its instances may keep the file anywhere.
-    ((isOwn || file.namedBy === 'file name') && (await records.isOfOlderRelease(name)));
+    // Such a database belongs to a file's name alone, so its instances may keep the file anywhere.
+    ((isOwn || file.namedBy === 'file name') && (await records.isKnownByNameAlone(name)));
   if (!mayShare) {
     if (isOwn) throw otherDirectory(file, other, name);
     throw isPlaceholder(file.realPath)

@@ -144,8 +144,8 @@ export class FileRecords {
     });
   }
 
-  /** Whether 0.1.0 build 6 was the first to write to the database. */
-  isOfOlderRelease(name: string): Promise<boolean> {
+  /** Whether the database belongs to any file of its name, as one does that 0.1.0 build 6 was the first to write to. */
+  isKnownByNameAlone(name: string): Promise<boolean> {
     return this.#ask(name, hasUnversionedMarkers);
   }
 

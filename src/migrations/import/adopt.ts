@@ -68,11 +68,9 @@ export async function adoptHistory(
   const observer = schemaAccess(database).observer();
   schemaAccess(observer).declare(OPERATOR);
   const { namespace } = migrations;
-  // `at` may name an index file, which was a migration in version 0.6.0.
-  const list = at === undefined ? migrations : migrations.withIndexFiles([{ name: at }]);
   try {
     const found =
-      at === undefined ? matched(list, await readHistory(observer, from, table)) : upTo(list, at);
+      at === undefined ? matched(migrations, await readHistory(observer, from, table)) : upTo(migrations, at);
     const history = await historyOf(observer, namespace);
     const recorded = new Set(history.map(({ name }) => name));
     if (recorded.size > 0) {
@@ -86,7 +84,7 @@ export async function adoptHistory(
         'the history of another tool can only be imported while no migration is applied';
       throw new QuorateError('BASELINE_REFUSED', why);
     }
-    const ordered = inToolOrder(list, found.migrations);
+    const ordered = inToolOrder(migrations, found.migrations);
     if (dryRun) return { outcome: 'would-adopt', namespace, ...found };
     // Subscribe to schema events before writing the history, so that the instance's reaction to it is not missed.
     const news = database.schema?.watch();

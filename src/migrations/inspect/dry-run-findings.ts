@@ -217,7 +217,7 @@ function findingsOf(migration: MigrationDryRun): LintFinding[] {
     const code = FAILURES[migration.code] ?? isOfData;
     return code ? [about(code, 'error', withoutName(name, message), FIXES[code])] : [];
   }
-  const { broken = [] } = migration;
+  const { broken } = migration;
   const findings: LintFinding[] = [];
   if (broken.length > 0) {
     const text = `the migration will wait until the older instances have stopped: ${brokenText(name, broken)}`;
@@ -239,7 +239,7 @@ function findingsOf(migration: MigrationDryRun): LintFinding[] {
   } else if (largest * PAGE_SIZE_BYTES > LIMITS.singleEntryBytes * ENTRY_PART) {
     const text =
       `the migration changes ${largest * PAGE_SIZE_BYTES} bytes in one transaction; ` +
-      `the limit is ${LIMITS.singleEntryBytes} bytes while a member runs C dqlite or an older version of Quorate`;
+      `the limit is ${LIMITS.singleEntryBytes} bytes while a member runs C dqlite`;
     findings.push(about('S4', 'warn', text, `the data may grow beyond that, so ${IN_BATCHES}`));
   }
   if (batches === 0 && entryPages > LARGE_PAGES) {

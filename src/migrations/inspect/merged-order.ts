@@ -128,7 +128,7 @@ function whyOrderMatters(
       const why =
         program.base > 0 && program.snapshot === undefined
           ? 'the orders cannot be compared without a snapshot of the squashed migrations'
-          : 'the leader runs an earlier version of Quorate, which can neither compare nor accept orders: upgrade that node first';
+          : 'one of the orders cannot be tried to its end on an empty database';
       return { swap, why };
     }
   }

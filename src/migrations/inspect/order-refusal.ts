@@ -83,7 +83,7 @@ function harmOf(late: readonly string[], [listed, moved]: BothOrders): string | 
 function riskOf(recorded: Migrations, name: string, [listed, moved]: BothOrders): string {
   const overtaking = recorded.swaps.flatMap(([first, second]) => (first === name ? second : []));
   const isKnown = (each: string): boolean =>
-    recorded.step(each)?.step !== 'code' && footprintIn(moved, each)?.changes !== undefined;
+    recorded.step(each)?.step !== 'code' && footprintIn(moved, each) !== undefined;
   if (footprintIn(listed, name) === undefined || ![name, ...overtaking].every(isKnown))
     return `Quorate could not compare the two orders, and so cannot tell what ${name} would undo. `;
   const { writes } = must(footprintIn(moved, name));

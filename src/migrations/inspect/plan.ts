@@ -239,7 +239,7 @@ function planOf(
       follows.some(({ contract }) => isDelayed(contract)) ? name : [],
     ),
     ...[...waits, ...stops].map(({ migration }) => migration),
-    ...tried.filter(({ broken = [] }) => broken.length > 0).map(({ name }) => name),
+    ...tried.filter(({ broken }) => broken.length > 0).map(({ name }) => name),
   ].some((name) => isNeeded(migrations, name));
   const failed = tried.filter(({ outcome }) => outcome === 'failed');
   const findings = [

@@ -176,7 +176,7 @@ async function integrity(ask: RunQuery): Promise<Finding> {
   return finding('integrity', '', problems, 'integrity_check found no corruption');
 }
 
-/** Finds the indexes that a lenient migration, or one that version 0.7.0 has applied, has created on a missing column. */
+/** Finds the indexes on a missing column, which a lenient migration or a stored schema may have. */
 async function ruinedIndexes(ask: RunQuery): Promise<Finding[]> {
   const problems = (await ask(QUOTING_INDEXES)).flatMap(({ sql, columns }) => {
     const index = indexDefinition(String(sql));

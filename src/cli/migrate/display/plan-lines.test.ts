@@ -33,6 +33,7 @@ const APPLIED: Tried = {
   changes: ['table t dropped'],
   batches: 0,
   changedRows: 0,
+  broken: [],
 };
 
 const REPORT = { index: 7, namespace: 'app', version: 1, late: undefined, bytesPerMs: 20_000 };

@@ -49,7 +49,7 @@ function notLoaded(name: string, refusal: QuorateError | undefined): QuorateErro
   const why =
     refusal === undefined
       ? `refers to rowids that the dump has not kept, so searches could find other rows than in the source. Dump the source with .dump --preserve-rowids, or ${restore}`
-      : `cannot be filled from its table, and the leader has refused to load it unchanged (${refusal.message}). That needs an intact index, a leader newer than 0.6.0, and a certificate instead of a token. Or ${restore}`;
+      : `cannot be filled from its table, and the leader has refused to load it unchanged (${refusal.message}). That needs an intact index, a leader that runs Quorate, and a certificate instead of a token. Or ${restore}`;
   return new QuorateError('NOT_SUPPORTED', `the full-text index ${name} ${why}`);
 }
 

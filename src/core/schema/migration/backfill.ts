@@ -124,7 +124,7 @@ function nextRange(
   const ends = sql.first(`select min(k), max(k) from (${keys})`, ...values);
   const [lowest = null, upto = null] = ends ?? [];
   if (upto === null) return undefined;
-  // Look up the table's highest key unless an earlier batch of this pass recorded it. Older releases did not.
+  // Look up the table's highest key unless an earlier batch of this pass recorded it.
   const end = known ?? formatLiteral(sql.first(`select max(${column}) from ${from}`)?.[0] ?? null);
   const isFree = (limit: string): boolean =>
     !sql.has(`select 1 from ${from} where ${column} > ?1 ${limit} limit 1`, upto);

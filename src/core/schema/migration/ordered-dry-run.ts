@@ -307,7 +307,7 @@ class OrderedDryRun {
     }
     const { stallMs, exceeds } = stallOf(longest, stallLimit(step), this.#transactionBytes);
     if (exceeds !== undefined) result.exceeds = exceeds;
-    // Clients of version 0.3.0 refuse a migration whose estimate exceeds the limit, unless it can run online.
+    // The estimate includes replication. If it exceeds the limit, the report also says whether the migration can run online.
     const mayExceed = result.exceeds !== undefined || stallMs > stallLimit(step);
     return {
       ...result,

@@ -74,7 +74,7 @@ export function record(
     fp_before: before,
     fp_after: fingerprint,
     x: JSON.stringify({
-      // Checksum ignoring comments, keyed by the exact one to detect staleness: Quorate release 1 updates only that.
+      // Checksum ignoring comments, keyed by the exact one to detect staleness: a stored row may have had only that updated.
       bare: script && { [checksum]: script.bare },
       sql: storedText(script?.statements),
       ddl: storedText(ddl),

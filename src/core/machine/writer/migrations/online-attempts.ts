@@ -125,7 +125,7 @@ function copySome(work: SchemaWork, request: Request) {
   }
 }
 
-/** A dry run knows neither the leader's load nor the size that older members accept, so it may have been too hopeful. */
+/** A dry run knows neither the leader's load nor the size that a C member accepts, so it may have been too hopeful. */
 function migrateAtOnce(work: SchemaWork, request: Request): object {
   try {
     return migrate(work, request);

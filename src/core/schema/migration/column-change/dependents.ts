@@ -72,7 +72,7 @@ function insertsBothSides(
   if (sides.size < 2) return false;
   const [[writtenTable, definition]] =
     sql.texts`select tbl_name, sql from sqlite_schema where type = 'trigger' and name = ${trigger}`;
-  // Older versions accepted such a trigger. Refusing the migrations that follow it would keep the change from finishing.
+  // A stored schema may already have such a trigger. Refusing the migrations that follow it would keep the change from finishing.
   if (before?.find({ type: 'trigger', name: foldCase(trigger) })?.definition === definition)
     return false;
   const firing = firingStatement(sql, { writtenTable, definition });

@@ -114,7 +114,7 @@ function addColumns(sql: InternalSql, { table, fresh, required }: OpenChange): v
 
 /**
  * Returns the open change to which a migration belongs as its second or third step. Returns undefined for other
- * migrations, and for a change that an older version of Quorate began, which is finished with the SQL that is sent.
+ * migrations, and for a change whose first step has stored no record of it, which is finished with the SQL that is sent.
  */
 export function changeOfStep(
   { store, entry }: Omit<Applying, 'program'>,
