@@ -266,12 +266,6 @@ describe('the copy', () => {
     run.settle();
     expect(run.read(contentOf)).toEqual({ ...expected, integrity: ['ok'] });
   });
-
-  it('is not offered to a client that cannot compare it', () => {
-    const run = new OnlineRun(TABLE, INDEX);
-    expect(run.cluster.migrate(run.release, '2').answer.outcome).toBe('applied');
-    expect(run.leftovers).toEqual([]);
-  });
 });
 
 it('builds an index anew if a rebuild converts a column that the index names as a string', () => {

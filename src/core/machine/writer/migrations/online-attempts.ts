@@ -53,7 +53,6 @@ export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object
 
 /** Applies a migration that is written as an SQL script, or does one batch if it runs online. */
 export function migrateOrCopy(work: SchemaWork, request: Request): object {
-  if (request.online === undefined) return migrate(work, request);
   const online = { ...request, stallMs: Math.max(stallLimit(request), STALL_MS_MIN) };
   return advanceOrPause(work, online) ?? migrateAtOnce(work, request);
 }
