@@ -70,7 +70,9 @@ export async function adoptHistory(
   const { namespace } = migrations;
   try {
     const found =
-      at === undefined ? matched(migrations, await readHistory(observer, from, table)) : upTo(migrations, at);
+      at === undefined
+        ? matched(migrations, await readHistory(observer, from, table))
+        : upTo(migrations, at);
     const history = await historyOf(observer, namespace);
     const recorded = new Set(history.map(({ name }) => name));
     if (recorded.size > 0) {
