@@ -25,7 +25,6 @@ const MODULE_ENTRY_POINTS = ['index.ts', 'public.ts'];
 const MIRRORS = new Map([
   ['dqlite', 'Serves C dqlite: '],
   ['stored', 'Serves stored data: '],
-  ['compat', 'Serves '],
 ]);
 /** dqlite's protocol is Quorate's own too, so this folder is an ordinary part of its module. */
 const PROTOCOL_FOLDER = 'wire/dqlite';

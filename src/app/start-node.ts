@@ -12,7 +12,7 @@ export async function startNode(
  *
  * Throws QuorateError: INVALID_ARGUMENT, OPTIONS, BAD_ADDRESS, INSECURE, BAD_CERTIFICATE, DIRECTORY_LOCKED,
  * DIRECTORY_UNUSABLE, DIRECTORY_OF_ANOTHER_NODE, ALREADY_BOOTSTRAPPED, ADDRESS_IN_USE, CANNOT_LISTEN, LOG_DAMAGED,
- * FORMAT_UNSUPPORTED.
+ * FORMAT_UNSUPPORTED, RELEASE_UNSUPPORTED.
  * @example
  * // One of three nodes. Each has its own `dir` and `address`, and the same `peers`.
  * const peers = ['127.0.0.1:9001', '127.0.0.1:9002', '127.0.0.1:9003'];

@@ -31,7 +31,7 @@ export interface MemberReport {
   readonly applied?: number | undefined;
   /** What is wrong, and what to do. */
   readonly problem?: string | undefined;
-  /** Details of the member's process and host; missing for older releases. */
+  /** Details of the member's process and host; missing if it has not reported them. */
   readonly profile?: ProfileReport | undefined;
   /** How far the member's clock is ahead of that of the node serving the page, in ms, give or take the latency. */
   readonly clockMs?: number | undefined;

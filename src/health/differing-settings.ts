@@ -10,7 +10,7 @@ const USUAL_CONSEQUENCE = 'The cluster may behave differently after a failover';
 /**
  * Returns a warning for each setting in which members differ, although they must agree. That is no failure, since it is
  * the normal state while a setting is changed one member at a time, and that procedure waits for a healthy cluster in
- * between. A member that does not report a setting, such as one of an older release, is not compared.
+ * between. A member that does not report a setting, such as a C node, is not compared.
  */
 export function settingWarnings({
   members,

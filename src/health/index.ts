@@ -19,7 +19,7 @@ export {
   nodeReadiness,
   RELAY_PROBE_MS,
 } from './node-readiness.ts';
-export { pendingRoleProblem, wantedRolesOf } from './pending-role.ts';
+export { pendingRoleProblem } from './pending-role.ts';
 export { configuredByOf } from './replacement.ts';
 export type { ReplicaHealth } from './replicas.ts';
 export { resourceWarnings } from './resource-warnings.ts';

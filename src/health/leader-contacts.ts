@@ -50,7 +50,7 @@ function unreachedMembers({ members, answers }: ClusterReplies): readonly NodeId
   });
 }
 
-/** Returns the leader's reports of those of `ids` that answer it. A leader up to 0.1.0 does not say when they did. */
+/** Returns the leader's reports of those of `ids` that answer it. */
 function contactsOf(
   { followers }: StatusReport,
   ids: readonly NodeId[],

@@ -1,6 +1,6 @@
 import type { FollowerReport, StatusReport } from '../client/index.ts';
 import { conditionOf, type HealthFacts } from '../common/cluster/index.ts';
-import { evidenceWithoutTimes } from './compat/evidence-up-to-build-6.ts';
+import { evidenceWithoutTimes } from './dqlite/missing-evidence.ts';
 
 /**
  * Returns what a member is judged by. `own` is its status, if it reports one, and `seen` is what the leader reports of

@@ -1,19 +1,7 @@
-import type { StatusReport } from '../client/index.ts';
 import type { Member, Role } from '../common/base/index.ts';
 import type { NodeProfile } from '../common/metrics/index.ts';
 
 export type WantedRoles = NonNullable<NodeProfile['wantedRoles']>;
-
-/** Returns the numbers of voters and stand-bys that the leader maintains; undefined = none, or unknown. */
-export function wantedRolesOf(
-  leader: StatusReport | undefined,
-  states: readonly StatusReport[],
-): WantedRoles | undefined {
-  if (leader === undefined) return undefined;
-  // A leader of an older release does not report its options. All nodes should have the same, so ask another one.
-  const reporting = [leader, ...states].find(({ profile }) => profile?.startFlags !== undefined);
-  return reporting?.profile?.wantedRoles;
-}
 
 /**
  * Describes a role change that the leader has yet to make (see `adjustRoles`); undefined = none. Until then the cluster

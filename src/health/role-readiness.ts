@@ -1,7 +1,6 @@
 import type { StatusReport } from '../client/index.ts';
 import { type Member, notReady, type Readiness, SERVING } from '../common/base/index.ts';
 import { conditionOf } from '../common/cluster/index.ts';
-import { wantedRolesOf } from './pending-role.ts';
 
 const WAIT = 'Wait before you stop another node';
 
@@ -11,7 +10,7 @@ const WAIT = 'Wait before you stop another node';
  * here ends with a promotion that `adjustRoles` makes, so no rollout waits for ever.
  */
 export function roleReadiness(own: StatusReport, leader: StatusReport): Readiness {
-  const wanted = wantedRolesOf(leader, [own]);
+  const wanted = leader.profile?.wantedRoles;
   if (wanted === undefined) return SERVING;
   const { members } = leader;
   const isSpare = own.memberRole === 'spare';
@@ -28,7 +27,7 @@ export function roleReadiness(own: StatusReport, leader: StatusReport): Readines
   return { ...SERVING, unhealthy };
 }
 
-/** The leader is not among its own followers. One that runs an earlier release reports no evidence about them. */
+/** The leader is not among its own followers. */
 function isWorking({ id }: Member, { followers }: StatusReport): boolean {
   const { state, health } = followers.find((follower) => follower.id === id) ?? {};
   return state !== 'silent' && (health === undefined || conditionOf({ health }) === 'healthy');

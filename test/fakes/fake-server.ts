@@ -11,9 +11,11 @@ import {
   encodeExtensionResponse,
   isExtensionRequest,
   MessageReader,
+  RELEASE,
   type StatementResult,
 } from '../../src/common/wire/index.ts';
 import { type SentRequest, unpacked } from '../support/batches.ts';
+import { helloAnswer } from '../support/hello-answer.ts';
 import type { TestNetwork } from './test-network.ts';
 
 export type RunRequest = Extract<SentRequest, { type: 'run' }>;
@@ -59,10 +61,10 @@ export class FakeServer {
   readonly requests: IdTable[] = [];
   readonly plainRequests: DecodedRequest[] = [];
   leader: { readonly id: bigint; readonly address: string } = { id: 0n, address: '' };
-  /** 0 = as an older release, which tells no term. */
+  /** The term that it tells with its leader; 0 = unknown. */
   term = 0;
-  /** Sent in Hello; needs the option `messageBytes`. */
-  features: number | undefined;
+  /** Sent in Hello; undefined = as a release before 0.8.0. */
+  release: number | undefined = RELEASE;
   members: readonly string[] = [];
   /** Answers everything but Hello, Status, Credit and streams. */
   onRequest: (request: IdTable, peer: Peer) => void = (request, peer) => {
@@ -166,23 +168,15 @@ export class FakeServer {
     }
     const request = unpacked(decodeExtensionRequest(type, body));
     if (request.type === 'hello') {
-      peer.send({
-        type: 'hello',
-        version: 1,
-        nodeId: this.id,
-        address: this.address,
-        requestsInFlight: this.#options.requestsInFlight ?? 16,
-        batchesAhead: 2,
-        messageBytes: request.asksMessageBytes ? this.#options.messageBytes : undefined,
-        features: this.features,
-      });
+      const { requestsInFlight = 16, messageBytes = Number.MAX_SAFE_INTEGER } = this.#options;
+      const changes = { requestsInFlight, messageBytes, release: this.release };
+      peer.send(helloAnswer(this.id, this.address, changes));
       peer.send({ type: 'leader', term: this.term, ...this.leader });
       this.#peers.add(peer);
       return;
     }
-    if (request.type === 'client' || request.type === 'progress' || request.type === 'delayed') {
-      throw new Error('this server has not announced that it shows activity');
-    }
+    if (request.type === 'client' || request.type === 'progress' || request.type === 'delayed')
+      return;
     if (request.type === 'member') {
       this.namedMembers.push(request.id);
       return;

@@ -7,7 +7,7 @@ import { IS_FULL_RUN } from '../support/full-run.ts';
 const platform = { module: loadSqlite(), hash: sha256, turn, encryptedDisk };
 
 test.runIf(IS_FULL_RUN).each([1, 3, 4])(
-  'the simulator renames under faults, beside nodes with the code of 0.1.0 build 4: seed %i',
+  'the simulator renames under faults, beside nodes with the code of the previous release: seed %i',
   async (seed) => {
     const released = await releasedCode();
     let starts = 0;

@@ -1,7 +1,5 @@
 // Reads that a follower confirms for a client or a replica (M38), and those of an only voter (M39), in simulated time.
 import { describe, expect, test } from 'vitest';
-import { withoutFeatures } from '../../proof/sim/twins/like-older.ts';
-import { TAKES_CONFIRMED_READS } from '../../src/common/wire/index.ts';
 import { APP, REPLICA, type Reader, ReadingCluster } from '../support/node/reading-cluster.ts';
 
 const ROUND_TRIP_MS = 100;
@@ -267,13 +265,6 @@ describe('a client', () => {
       (cluster) => {
         cluster.block(APP, 1n);
         return cluster.connected({ servers: [cluster.address(2n)] });
-      },
-    ],
-    [
-      'of an older leader',
-      (cluster) => {
-        cluster.process(1n).accepted = (each) => withoutFeatures(TAKES_CONFIRMED_READS, each);
-        return cluster.connected();
       },
     ],
   ])('%s asks no follower', async (_how, start) => {

@@ -8,8 +8,8 @@ import { DamagedPage, DiskError } from '../../../src/common/base/index.ts';
 import { readSqlite } from '../platform.ts';
 import type { NodeCode } from '../world/node-code.ts';
 
-/** Build 4 of 0.1.0, the last release that cannot serve old names. */
-const OLDER_RELEASE = '1076d65c';
+/** The commit of the previous release, 0.8.0. */
+const PREVIOUS_RELEASE = '5717f95a';
 
 const ENTRY = `
 export { DamagedPage, DiskError, LIMITS } from './src/common/base/index.ts';
@@ -26,7 +26,7 @@ const DISK_ERRORS = { DamagedPage, DiskError };
 
 let loaded: Promise<NodeCode> | undefined;
 
-/** Returns the node of the older release, built from the history of this checkout. Rejects in a shallow clone. */
+/** Returns the node of the previous release, built from the history of this checkout. Rejects in a shallow clone. */
 export function releasedCode(): Promise<NodeCode> {
   loaded ??= load();
   return loaded;
@@ -58,7 +58,7 @@ async function bundle(directory: string): Promise<string> {
   const [archive, input, file] = ['src.tar', 'entry.js', 'node.cjs'].map((name) => {
     return join(directory, name);
   });
-  git(checkout, 'archive', '--output', archive, OLDER_RELEASE, 'src/common', 'src/core');
+  git(checkout, 'archive', '--output', archive, PREVIOUS_RELEASE, 'src/common', 'src/core');
   execFileSync('tar', ['-xf', archive, '-C', directory]);
   writeFileSync(input, ENTRY);
   const { build } = await import('rolldown');

@@ -16,7 +16,7 @@ export interface SeedJob {
   readonly profile: ProfileName;
   readonly reduction: Reduction;
   readonly twice: boolean;
-  /** Whether older members run the code of the older release, instead of an imitation. */
+  /** Whether some members begin with the code of the previous release. */
   readonly released?: boolean;
 }
 

@@ -11,7 +11,7 @@ Runs whole nodes and clients on simulated time, network and disks. The same seed
   --fresh          seeds from a random one on, until stopped
   --profile NAME   of ${PROFILE_NAMES.join(', ')};
                    'all' = each seed has one of them but calm (default mixed)
-  --released       in the profiles migrations and concurrent, some members begin with the code of 0.1.0 build 4, from git
+  --released       in the profiles migrations and concurrent, some members begin with the code of the previous release, from git
   --plan           print what the seed draws, with its planned faults, and run nothing
   --shrink         find a shorter run in which the same thing fails, and print the command and its trace
   --runs N         so many runs to shrink a seed at most (default 60)

@@ -21,7 +21,6 @@ const CONTEXT: StepContext = {
   knows: (release) => ({ old: OLD, new: NEW })[release],
   expectedSchema: (names) => `schema of ${names.length}`,
   present: ({ id }) => id !== 'gone',
-  needsUpgrade: () => false,
   backfill: 'fill',
   mayLoseRows: new Set(['log']),
 };
@@ -151,12 +150,6 @@ describe('what an entry may do to the schema', () => {
     expect(step(at(1, 1, 0), at(null, 1, 1))).not.toThrow();
     expect(step(at(1, 1, 0), at(null, 2, 1))).toThrow('MI11');
     expect(step(V1, { ...V2, unfilled: 1 })).toThrow('MI11');
-  });
-
-  test('MI13: a rename beside a member of an earlier version', () => {
-    const beside = { ...CONTEXT, needsUpgrade: (name: string) => name === ONE.name };
-    expect(() => checkStep(EMPTY_VIEW, V1, beside)).toThrow('MI13');
-    expect(() => checkStep(V1, V2, beside)).not.toThrow();
   });
 
   test('MI14: a write that one column of a change lacks', () => {

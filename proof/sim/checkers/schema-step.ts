@@ -15,8 +15,6 @@ export interface StepContext {
   expectedSchema(names: readonly string[]): string | undefined;
   /** Whether migrations wait for a participant, as far as the tables do not say that. */
   present(member: ViewMember): boolean;
-  /** Whether a migration cannot keep older code working, because a member still runs an older version of Quorate. */
-  needsUpgrade(name: string): boolean;
   /** Name of the only backfill that is written by hand. */
   readonly backfill: string;
   /** Tables whose rows a migration may remove. */
@@ -41,9 +39,6 @@ export function checkStep(before: SchemaView, after: SchemaView, context: StepCo
   backfill(before, after, added, context);
   writersFit(before, after, context);
   keepsWrites(before, after, context);
-  if (added?.kind === 'expand' && context.needsUpgrade(added.name)) {
-    broken('MI13', after, `${added.name} is applied at once beside a member of an earlier version`);
-  }
   if (added?.kind === 'expand' && context.judgedBreaking?.has(added.name)) {
     broken('MI15', after, `${added.name} is applied as if older code survived it`);
   }

@@ -14,10 +14,6 @@ export interface SchemaSubject {
   readonly mayLoseRows: ReadonlySet<string>;
   readonly renamedTables: ReadonlyMap<string, string>;
   readonly judgedBreaking: ReadonlySet<string>;
-  /** The renames and column changes. */
-  readonly needAllMembers: ReadonlySet<string>;
-  /** Whether a member runs an older version of Quorate, or did so when it last ran. */
-  hasOlderMember(): boolean;
   /** SQL for the tables that exist before the first migration. */
   readonly tables: string;
   knows(release: string): readonly ManifestEntry[] | undefined;
@@ -84,10 +80,6 @@ export class SchemaWitness implements StepContext {
 
   present(member: ViewMember): boolean {
     return this.presence(member);
-  }
-
-  needsUpgrade(name: string): boolean {
-    return this.#subject.needAllMembers.has(name) && this.#subject.hasOlderMember();
   }
 
   expectedSchema(names: readonly string[]): string | undefined {

@@ -90,11 +90,11 @@ export function isFaultless({ swarm, hasDefects }: Profile): boolean {
 }
 
 /**
- * The log formats of a run. 'switching': each start of a node draws its setting. 'older joiners': some new members do
+ * The log formats of a run. 'switching': each start of a node draws its setting. 'format 1 joiners': some new members do
  * not know format 2. 'wrong deltas': programs send some, and one replica finds some. 'timed': commit times are checked.
  */
 export type FormatPlan =
-  'format 1' | 'format 2' | 'switching' | 'older joiners' | 'wrong deltas' | 'timed';
+  'format 1' | 'format 2' | 'switching' | 'format 1 joiners' | 'wrong deltas' | 'timed';
 
 /** Whether `Profile.patience` applies to a node. */
 export function isPatient(id: NodeId): boolean {
@@ -445,7 +445,13 @@ export function drawProfile(random: Random, name: ProfileName = 'mixed'): Profil
       };
     }
     case 'formats': {
-      const formats = pick('switching', 'older joiners', 'wrong deltas', 'wrong deltas', 'timed');
+      const formats = pick(
+        'switching',
+        'format 1 joiners',
+        'wrong deltas',
+        'wrong deltas',
+        'timed',
+      );
       const nodes = pick(3, 3, 5);
       return {
         ...profile,

@@ -5,15 +5,12 @@ export const FIRST_SEED_WITH_REPLICAS = 13_000_000;
 const SHARE_OF_SEEDS = 0.6;
 const COUNTS = [1, 2, 2, 3];
 const FAULT_EVERY_MS = [2_000, 4_000, 8_000];
-const SHARE_WITH_DIALLING = 0.25;
 
 export interface ReplicaPlan {
   /** How many replicas run at a time. */
   readonly count: number;
   /** Mean time between two faults or replacements of each. */
   readonly faultEveryMs: number;
-  /** Whether the members with odd ids dial their replicas, as 0.6.0 does. Otherwise no node can connect to a replica. */
-  readonly hasDiallingMembers?: boolean;
 }
 
 /** Returns undefined for a run without replicas. */
@@ -22,6 +19,5 @@ export function drawReplicaPlan(seed: number, random: Random): ReplicaPlan | und
   return {
     count: COUNTS[randomBelow(random, COUNTS.length)],
     faultEveryMs: FAULT_EVERY_MS[randomBelow(random, FAULT_EVERY_MS.length)],
-    hasDiallingMembers: random.float() < SHARE_WITH_DIALLING,
   };
 }

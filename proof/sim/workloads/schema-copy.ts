@@ -11,7 +11,7 @@ export interface ParticipantHost {
   readonly clock: Clock;
   /** Ids of the cluster's members. Migrations do not wait for other nodes. */
   readonly members: ReadonlySet<string>;
-  /** The members that still behave like an older version of Quorate. */
+  /** The members that still run the previous release of Quorate. */
   readonly earlier: {
     /** Makes one of them run the present version from its next start on. */
     upgradeOne(): void;

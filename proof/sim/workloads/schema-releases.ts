@@ -199,12 +199,6 @@ export function definitionOf(name: string): string | undefined {
 }
 
 export const BACKFILL = FILL.name;
-/** The migrations that must not be applied as `expand` while a member runs an older version of Quorate. */
-export const NEED_ALL_MEMBERS: ReadonlySet<string> = new Set([
-  ATHLETE.name,
-  SQUAD.name,
-  CENTS[0].name,
-]);
 /** The migrations without a stated kind that older code does not survive. */
 export const JUDGED_BREAKING: ReadonlySet<string> = new Set([TEAM.name]);
 export const HOPELESS = BAD.name;

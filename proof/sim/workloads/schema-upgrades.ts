@@ -12,7 +12,6 @@ import {
   EDITED_RELEASE,
   HOPELESS,
   JUDGED_BREAKING,
-  NEED_ALL_MEMBERS,
   RELEASES,
   RENAMED_TABLES,
   type Release,
@@ -42,7 +41,6 @@ export const UPGRADES_SUBJECT = {
   mayLoseRows: new Set<string>(),
   renamedTables: RENAMED_TABLES,
   judgedBreaking: JUDGED_BREAKING,
-  needAllMembers: NEED_ALL_MEMBERS,
   definition: definitionOf,
   knows: (name: string) => releaseOf(name)?.migrations.program.manifest.entries,
 };

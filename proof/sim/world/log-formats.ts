@@ -24,16 +24,16 @@ export class LogFormats {
     this.#firstNodes = nodes;
   }
 
-  /** Whether a machine behaves like a release that does not know format 2. */
-  isOlder(id: NodeId): boolean {
-    return this.#plan === 'older joiners' && id > this.#firstNodes && id % 2n === 0n;
+  /** Whether a machine cannot read format 2, like a C node. */
+  lacksFormat2(id: NodeId): boolean {
+    return this.#plan === 'format 1 joiners' && id > this.#firstNodes && id % 2n === 0n;
   }
 
   /** Called when a node starts. Returns its option `raftLogFormat`. */
   starts(id: NodeId): 1 | 2 {
     this.#misled.delete(id);
     if (this.#plan === 'switching') return this.#random.float() < 0.25 ? 1 : 2;
-    return this.#plan === 'format 1' || this.isOlder(id) ? 1 : 2;
+    return this.#plan === 'format 1' || this.lacksFormat2(id) ? 1 : 2;
   }
 
   /** Returns what a node's state machine gets in place of a committed command. */
@@ -58,7 +58,11 @@ export class LogFormats {
   check(id: NodeId, input: RaftInput): void {
     if (input.kind === 'diverged' && !this.#misled.has(id))
       throw new Violation('M33', `the pages of ${id} do not fit entry ${input.index}`);
-    if (input.kind !== 'receive' || input.message.type !== 'append-entries' || !this.isOlder(id))
+    if (
+      input.kind !== 'receive' ||
+      input.message.type !== 'append-entries' ||
+      !this.lacksFormat2(id)
+    )
       return;
     if (input.message.entries.some(({ type, data }) => type === 'command' && isFormat2(data)))
       throw new Violation('M32', `${id} gets an entry in a format that it cannot read`);

@@ -1,8 +1,5 @@
 import { type NodeId, type Random, randomBelow } from '../../../src/common/base/index.ts';
 
-/** Share of the runs with migrations or concurrent transactions in which some members begin with an older version. */
-const SHARE_OF_RUNS = 0.4;
-
 /** A machine that can be restarted with another version. */
 interface Machine {
   readonly id: NodeId;
@@ -19,16 +16,11 @@ export class OlderMembers {
   readonly #started = new Set<NodeId>();
   readonly #machines: () => readonly Machine[];
 
-  /** Draws the earlier members among the first `nodes` machines. With `hasAny`, there is at least one. */
-  constructor(random: Random, nodes: number, machines: () => readonly Machine[], hasAny: boolean) {
+  /** Draws the earlier members among the first `nodes` machines. There is at least one, unless that number is 0. */
+  constructor(random: Random, nodes: number, machines: () => readonly Machine[]) {
     this.#machines = machines;
-    if (random.float() >= SHARE_OF_RUNS && !hasAny) return;
     for (let id = 1n; id <= nodes; id++) if (random.float() < 0.6) this.#installed.add(id);
-    if (hasAny && nodes > 0) this.#installed.add(BigInt(1 + randomBelow(random, nodes)));
-  }
-
-  get isAnyLeft(): boolean {
-    return this.#started.size > 0;
+    if (nodes > 0) this.#installed.add(BigInt(1 + randomBelow(random, nodes)));
   }
 
   /** Called when a machine starts. Returns whether it runs the older version. */

@@ -15,7 +15,7 @@ import {
   SeededRandom,
 } from '../../../src/common/base/index.ts';
 import { PAGES_NAME } from '../../../src/common/cluster/index.ts';
-import { READS_FORMAT_2, SERVES_REPLICAS } from '../../../src/common/wire/index.ts';
+import { READS_FORMAT_2 } from '../../../src/common/wire/index.ts';
 import type { Faults } from '../../../src/core/engine/index.ts';
 import type { Recovered } from '../../../src/core/log/index.ts';
 import type {
@@ -41,8 +41,8 @@ import type { Invariants } from '../invariants/invariants.ts';
 import { Witness } from '../invariants/witness.ts';
 import { routesOf } from '../twins/bottlenecks.ts';
 import { type DiskCall, type DiskFault, type DiskView, SimulatedDisk } from '../twins/disk.ts';
+import { lacking } from '../twins/lacking.ts';
 import { likeC } from '../twins/like-c.ts';
-import { diallingReplicas, lacking, likeOlder, withoutDrafts } from '../twins/like-older.ts';
 import type { SimulatedNetwork } from '../twins/network.ts';
 import { type PortDelays, simulatedPorts } from '../twins/ports.ts';
 import { CountedFiles, ProcessFiles } from '../twins/process-files.ts';
@@ -106,12 +106,10 @@ export interface Environment {
   readonly dqliteReads: 'linearizable' | 'lease';
   /** Whether a node, like a C node, does not say who it is, so that it also gets messages for others. */
   isReticent(id: NodeId): boolean;
-  /** Called when a node starts. Returns whether it behaves like an older version of Quorate. */
+  /** Called when a node starts. Returns whether it runs the previous release. */
   startsOlder(id: NodeId): boolean;
-  /** The code of that version; undefined = today's code imitates it. */
+  /** The code of that release; undefined = no node runs it. */
   readonly olderCode: NodeCode | undefined;
-  /** Whether a node dials its replicas, as 0.6.0 does. */
-  dialsReplicas(id: NodeId): boolean;
   /** Whether other nodes can connect to a node. Clients always can. */
   readonly acceptsNodes: boolean;
   readonly formats: LogFormats;
@@ -409,8 +407,7 @@ export class SimulatedProcess {
     const released = isOlder ? this.#environment.olderCode : undefined;
     const code = released ?? CURRENT_CODE;
     const { module = this.#environment.module } = code;
-    this.servesReplicas =
-      !isOlder && !formats.isOlder(this.id) && !this.#environment.isReticent(this.id);
+    this.servesReplicas = !this.#environment.isReticent(this.id);
     const format = formats.starts(this.id);
     const own = new SeededRandom(random.uint32());
     const log = (level: LogLevel, message: string): void => {
@@ -479,8 +476,7 @@ export class SimulatedProcess {
       engineBytes: code.LIMITS.engineBytes,
     };
     const recorder = new code.NodeRecorder(clock, log);
-    // Releases up to 0.7.0 record no defects.
-    const onDefect = released ? undefined : recorder.defects.add;
+    const onDefect = recorder.defects.add;
     const readMemory = new SharedArrayBuffer(SHARED_READ_STATE_BYTES);
     const reads = new SharedReadState(clock, readMemory);
     // Today's programs cannot read the memory of another version. They use the network then.
@@ -534,7 +530,7 @@ export class SimulatedProcess {
         electionTimeoutMs: this.#environment.electionTimeoutMs(this.id),
         heartbeatMs: this.#environment.heartbeatMs,
         start,
-        raftLogFormat: isOlder || this.#environment.isReticent(this.id) ? 1 : format,
+        raftLogFormat: this.#environment.isReticent(this.id) ? 1 : format,
         hasPeers: this.hasPeers,
         replicaOf: this.replica?.of,
         snapshot: {
@@ -567,16 +563,12 @@ export class SimulatedProcess {
     const watched = watchedServices(node, (database, begunAt) =>
       this.#arrives(clock, database, begunAt),
     );
-    const feeding = this.#environment.dialsReplicas(this.id) ? diallingReplicas(watched) : watched;
-    const services = formats.isOlder(this.id)
-      ? lacking(READS_FORMAT_2 | SERVES_REPLICAS, feeding)
-      : feeding;
     const server = new code.Server({
-      services: isOlder && !released ? likeOlder(services) : services,
+      services: formats.lacksFormat2(this.id) ? lacking(READS_FORMAT_2, watched) : watched,
       hash,
       limits: code.LIMITS,
       tokens: this.#environment.tokens(node, this.address, clock),
-      relays: isOlder ? undefined : this.#environment.relays(this.address),
+      relays: this.#environment.relays(this.address),
       dqliteReads: this.#environment.dqliteReads,
       logger: log,
       clock,
@@ -588,8 +580,7 @@ export class SimulatedProcess {
         const isOtherNode = asks && connection.remoteAddress !== this.address;
         if (isOtherNode && !this.#environment.acceptsNodes) return hangUp(connection);
         const reticent = asks && this.#environment.isReticent(this.id);
-        const own = isOlder && !released ? withoutDrafts(connection) : connection;
-        server.accept(reticent ? likeC(own) : own);
+        server.accept(reticent ? likeC(connection) : connection);
       });
       this.started = { node, disk, clock, log, random: own, network: network.at(this.address) };
       this.onStarted?.(this.started);

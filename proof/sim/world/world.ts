@@ -66,7 +66,7 @@ export interface Platform {
   readonly turn: () => Promise<void>;
   /** Creates encrypted disks; missing = no disk is encrypted. */
   readonly encryptedDisk?: (seed: number) => DiskView;
-  /** The code of an older release. With it, every run with migrations or concurrent transactions begins with members that run it. */
+  /** The code of the previous release. With it, every run with migrations or concurrent transactions begins with members that run it. */
   readonly olderCode?: NodeCode | undefined;
   readonly defects?: DefectSource | undefined;
 }
@@ -136,12 +136,12 @@ export class World {
     this.network = new SimulatedNetwork(scheduler, this.stream('network'), profile.network, trace);
     this.network.calm();
     invariants.wholePages.checksTimes = profile.formats === 'timed';
-    const mayBeOlder = only === 'upgrades' || only === 'concurrent' ? profile.nodes : 0;
+    const isMixed =
+      platform.olderCode !== undefined && (only === 'upgrades' || only === 'concurrent');
     this.#older = new OlderMembers(
       this.stream('earlier members'),
-      mayBeOlder,
+      isMixed ? profile.nodes : 0,
       () => this.fleet.processes,
-      platform.olderCode !== undefined,
     );
     if (only === 'concurrent') scheduler.after(UPGRADE_MS, () => this.#older.upgradeOne());
     this.relayFaults = new RelayFaults(this);
@@ -185,8 +185,6 @@ export class World {
       isReticent: (id: NodeId) =>
         profile.secondCluster && this.stream(`reticence of ${id}`).uint32() % 2 === 0,
       startsOlder: (id: NodeId) => this.#older.starts(id),
-      dialsReplicas: (id: NodeId) =>
-        profile.replicas?.hasDiallingMembers === true && id % 2n === 1n,
       acceptsNodes: true,
       formats: new LogFormats(this.stream('log formats'), profile),
       olderCode: platform.olderCode,
@@ -210,11 +208,7 @@ export class World {
 
   #participants(): ParticipantHost {
     const tables = this.mix.workloads.map((workload) => workload.tables).join('\n');
-    const subject = {
-      ...UPGRADES_SUBJECT,
-      tables,
-      hasOlderMember: () => this.#older.isAnyLeft,
-    };
+    const subject = { ...UPGRADES_SUBJECT, tables };
     const witness = new SchemaWitness(this.#platform.module, DATABASE, subject);
     this.invariants.onCommand = (index, command) => witness.applies(index, command);
     return {

@@ -266,7 +266,7 @@ export const backups = [
     rule: 'WHEN',
     patches: [
       [
-        'backups/compat/restore/undated-log-point.ts',
+        'backups/stored/restore/undated-log-point.ts',
         'may contain writes from after',
         'may end before',
       ],

@@ -272,8 +272,8 @@ export const node = [
     patches: [
       [
         'core/node/peers/dialler.ts',
-        'await this.#greet(id, address, mustAnswer);\n    if (found === id)',
-        'await this.#greet(id, address, mustAnswer);\n    if (found !== 0n)',
+        'await this.#greet(id, address);\n    if (found === id)',
+        'await this.#greet(id, address);\n    if (found !== 0n)',
       ],
     ],
     directed: [

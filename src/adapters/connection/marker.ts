@@ -25,7 +25,7 @@ const MARKERS_MIN = 1_000;
 const DATABASES_MAX = 10_000;
 
 /**
- * Leaders of older releases let clients write only to some internal tables, among them `__quorate_key_…`. Without a
+ * Leaders let clients write only to some internal tables, among them `__quorate_key_…`. Without a
  * rowid, the table leaves `last_insert_rowid()` alone. `changes` is NULL if write `number` was cancelled. Otherwise it
  * has both `changes()` and `total_changes()`, or the write's encrypted results. Only its writer reads a row.
  */

@@ -2,7 +2,6 @@ import type { ConnectionCounters } from '../../client/index.ts';
 import { QuorateError, type Value } from '../../common/base/index.ts';
 import { classify, descriptionQuery, findOutside, isAt, wordsOf } from '../../common/sql/index.ts';
 import { COUNTERS_QUERY, countersIn } from '../../common/wire/index.ts';
-import { substituteCounters } from '../compat/driver/substituted-counters.ts';
 import {
   type AdapterConnection,
   type AdapterResult,
@@ -10,6 +9,7 @@ import {
   isFailover,
   mayWrite,
 } from '../connection/index.ts';
+import { substituteCounters } from '../dqlite/driver/substituted-counters.ts';
 
 type Result = AdapterResult<Value[]>;
 
@@ -33,7 +33,7 @@ const NO_ROWID =
 export class Counters {
   current: ConnectionCounters = { lastInsertRowid: 0n, changes: 0n, totalChanges: 0n };
   readonly #connection: AdapterConnection;
-  /** Whether the open transaction has inserted a row, so that even an older server has the first two values. */
+  /** Whether the open transaction has inserted a row, so that even C dqlite has the first two values. */
   #hasInserted = false;
   /** Set if the latest insert was one of a concurrent transaction, and `current` lacks its hidden row id. */
   readHiddenRowid: Result['readHiddenRowid'];
@@ -64,7 +64,7 @@ export class Counters {
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       if (error.code === 'SESSION_STATE' && statement.readsCounters())
-        return await this.#runOnOlderServer(sql, values, how);
+        return await this.#runOnDqlite(sql, values, how);
       if (statement.isDml && (await this.#hasRun(sql, error))) await this.#noteFailure(error);
       throw error;
     }
@@ -89,14 +89,14 @@ export class Counters {
     try {
       await this.#connection.arrays('SELECT changes()', [], { counters: this.current });
     } catch (error) {
-      // An older server takes no counters.
+      // C dqlite takes no counters.
       if (error instanceof QuorateError && error.code === 'SESSION_STATE') return;
       await this.#connection.arrays('ROLLBACK', []);
       throw error;
     }
   }
 
-  async #runOnOlderServer(
+  async #runOnDqlite(
     sql: string,
     values: readonly unknown[],
     how?: ExecuteOptions,

@@ -4,7 +4,7 @@ import { codeOf, DiskError, QuorateError } from '../../common/base/index.ts';
 import { type DirectoryOptions, openDisk } from '../../common/platform/index.ts';
 import { type DirectoryOwner, DirectoryView, loadAnyStarts } from '../../core/offline/index.ts';
 import { type Identity, readFlags, readIdentity, refuseUnfinished } from '../../host/index.ts';
-import { wasDqliteSpare } from '../compat/start/dqlite-spare.ts';
+import { wasDqliteSpare } from '../dqlite/start/spare-directory.ts';
 
 /** Called with the progress of reading a directory. The callback may throw to stop the reading. */
 export type ReadProgress = (doneBytes: number, totalBytes: number) => void;

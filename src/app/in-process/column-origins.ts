@@ -29,8 +29,8 @@ let latest:
   | undefined;
 
 /**
- * Returns the result columns of a statement that the server does not describe: a pragma, or any statement for C dqlite
- * and releases up to 0.1.0. It is compiled here, on an empty database with the same schema. Throws SQLite's errors.
+ * Returns the result columns of a statement that the server does not describe: a pragma, or any statement for C dqlite.
+ * It is compiled here, on an empty database with the same schema. Throws SQLite's errors.
  */
 export function columnOrigins(definitions: readonly string[], sql: string): ColumnOrigin[] {
   const statement = connectionWith(definitions).prepareAsIs(sql, 'names-and-texts');

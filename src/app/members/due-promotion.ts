@@ -7,7 +7,7 @@ import {
   type Readiness,
   SERVING,
 } from '../../common/base/index.ts';
-import { pendingRoleProblem, wantedRolesOf } from '../../health/index.ts';
+import { pendingRoleProblem } from '../../health/index.ts';
 
 /** A promotion takes about a second, unless the leader cannot reach the spare or has much data to send. */
 const WAIT_MS = 10_000;
@@ -18,7 +18,7 @@ export function hasRoleFor(leader: StatusReport, own: StatusReport): boolean {
   const listed = leader.members.find(({ id }) => id === own.id);
   if (listed === undefined) return false;
   if (listed.role !== 'spare') return true;
-  return pendingRoleProblem(listed, leader.members, wantedRolesOf(leader, [own])) !== undefined;
+  return pendingRoleProblem(listed, leader.members, leader.profile?.wantedRoles) !== undefined;
 }
 
 /**

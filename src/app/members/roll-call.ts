@@ -1,9 +1,5 @@
 import { type Connection, hangUp, type Member, type Timer } from '../../common/base/index.ts';
-import {
-  EXTENSION_VERSION,
-  encodeExtensionRequest,
-  startProtocol,
-} from '../../common/wire/index.ts';
+import { encodeExtensionRequest, HELLO, startProtocol } from '../../common/wire/index.ts';
 import { introduction } from '../../core/node/index.ts';
 import type { MemberContext } from '../start/join.ts';
 
@@ -108,7 +104,7 @@ class Call {
       return;
     }
     this.#connection = connection;
-    const hello = encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION });
+    const hello = encodeExtensionRequest(HELLO);
     startProtocol(
       connection,
       [hello, this.#question],

@@ -12,7 +12,7 @@ import { listen } from '../start/listen.ts';
 const RETRY_MS = 1_000;
 
 /**
- * Opens the port of a replica, which only other processes' clients and leaders of 0.6.0 need. If this host cannot listen
+ * Opens the port of a replica, which only other processes' clients need. If this host cannot listen
  * at `address`, as while a new pod's name does not resolve, the replica starts anyway, and keeps trying in the background.
  * Throws QuorateError: ADDRESS_IN_USE, BAD_ADDRESS.
  */

@@ -23,7 +23,7 @@ export async function hasDirectory(
   const target = { network, clock: systemClock, address, dialMs: ASK_MS, answerMs: ASK_MS };
   const profile = (await askStatus(target, STATUS))?.profile;
   if (profile === undefined) return undefined;
-  // Older releases do not say.
+  // A node whose directory cannot be identified does not say.
   if (profile.directoryId === undefined) return (await directoryUser(dir)) !== undefined;
   return profile.directoryId === (await directoryId(dir));
 }

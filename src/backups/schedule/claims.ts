@@ -110,8 +110,7 @@ export interface ClaimResult {
  * Decides which member makes each scheduled backup. A member claims a backup by writing a row to a replicated database,
  * so only one can succeed, even across leader changes. Methods throw the errors of a write, such as TIMEOUT.
  *
- * `Database.lock` is not used, because backups must also work while the leader runs Quorate's release 1, which refuses
- * the tables that such locks need (RESERVED_TABLE).
+ * The rows are stored, and members of two releases share them during an upgrade, so their form must not change.
  */
 export class Claims {
   readonly #database: Database;

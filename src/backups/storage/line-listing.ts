@@ -62,7 +62,7 @@ function endOf(folders: readonly BackupFolder[], line: string): number {
   return foldersOfCluster(folders, line).reduce((end, each) => Math.max(end, lastIndexIn(each)), 0);
 }
 
-/** Each backup repeats the record, but a member of an older release leaves it out. */
+/** Each backup repeats the record, except those that releases up to 0.5.0 have made. */
 export async function branchOf(
   { storage }: ArchiveReader,
   folders: readonly BackupFolder[],

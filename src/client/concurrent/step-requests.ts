@@ -84,8 +84,8 @@ export function dispatchSteps<T>(
     call,
     async (endpoint) => {
       try {
-        if (endpoint.runsDrafts !== true)
-          throw conflict('a node that runs an older release or C dqlite has become the leader');
+        if (endpoint.protocol === 'plain')
+          throw conflict('a node that runs C dqlite has become the leader');
         return await attempt(endpoint);
       } catch (error) {
         hasConflict = error instanceof QuorateError && isDraftConflict(error);

@@ -28,7 +28,7 @@ export function returnTicket(
   request: TicketRequest,
 ): void {
   const leader = context.tracker.leading;
-  if (leader?.runsDrafts !== true) return;
+  if (leader?.protocol !== 'extension') return;
   const call = new Call(context.deadlines, RETURN_MS);
   const finish = (): void => call.finish();
   leader.run(requestOf(begin, request), call).then(finish, finish);

@@ -70,10 +70,10 @@ export class FeedReads {
   }
 }
 
-/** An older node sends no code of its own, only SQLite's text that the table or function is missing. */
+/** A C node sends no code of its own, only SQLite's text that the table or function is missing. */
 function asNotSupported(error: unknown): unknown {
   if (!(error instanceof QuorateError) || !error.message.includes('quorate_changes')) return error;
   const text =
-    'the node does not support change notifications, because it runs an older release of Quorate or C dqlite: upgrade it';
+    'the node does not support change notifications, because it runs C dqlite: replace it with a Quorate node';
   return new QuorateError('NOT_SUPPORTED', text, { cause: error });
 }

@@ -4,10 +4,10 @@ import { classify, NOW_MS } from '../../common/sql/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { errorOfAllAttempts, invalidArgument, notExecuted } from '../call-errors.ts';
-import { packAsOlderRelease } from '../compat/coordination/key-hash-of-build-3.ts';
 import type { StatementText } from '../links/link.ts';
 import { withContext } from '../links/statement-context.ts';
 import { rowFactory, StatementResultSet } from '../rows/results.ts';
+import { packInFirstForm } from '../stored/coordination/packed-statement.ts';
 import type {
   Args,
   CallOptions,
@@ -88,7 +88,7 @@ export async function idempotentWrite(
   const lockCheck = texts[0].sql === CHECK_LOCK ? texts[0] : undefined;
   const statements = lockCheck === undefined ? texts : texts.slice(1);
   const write = digestOf(JSON.stringify(statements.map(packStatement)));
-  const earlier = digestOf(JSON.stringify(texts.map(packAsOlderRelease)));
+  const earlier = digestOf(JSON.stringify(texts.map(packInFirstForm)));
   const inTransaction = async (tx: Transaction): Promise<WriteResults> => {
     if (lockCheck !== undefined) await tx.execute(statementOf(lockCheck));
     return (

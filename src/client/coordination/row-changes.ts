@@ -72,7 +72,7 @@ async function startLogging(
     await createTables(session, [FIRST_ENTRY, ...begin], call);
     if (!(await isLogged())) {
       const text =
-        'the leader does not support change data capture, because it runs an older release of Quorate or C dqlite: upgrade it';
+        'the leader does not support change data capture, because it runs C dqlite: replace it with a Quorate node';
       throw new QuorateError('NOT_SUPPORTED', text);
     }
   }

@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/fakes/fake-cluster.ts';
 import { failure, obey } from '../../../test/fakes/obedient-server.ts';
-import { WATCHES_MEMBERS } from '../../common/wire/index.ts';
 import type { Cluster } from '../types/index.ts';
 
 const INSERT = 'insert into t values (1)';
@@ -180,15 +179,8 @@ test('a deposed leader that still answers does not win the client back', async (
   expect(cluster.a.statements).toEqual([INSERT, INSERT]);
 });
 
-test.for([
-  [0, []],
-  [WATCHES_MEMBERS, [3n]],
-] as const)(
-  'the member is named only to a server that has that feature (%i)',
-  async ([features, named]) => {
-    const cluster = new FakeCluster({ messageBytes: 1_000 }, { member: 3n });
-    cluster.a.features = features;
-    await cluster.clock.until(cluster.client.database('d').execute(INSERT));
-    expect(cluster.a.namedMembers).toEqual(named);
-  },
-);
+test('a client names the member in whose process it runs', async () => {
+  const cluster = new FakeCluster({}, { member: 3n });
+  await cluster.clock.until(cluster.client.database('d').execute(INSERT));
+  expect(cluster.a.namedMembers).toEqual([3n]);
+});

@@ -9,7 +9,7 @@ import {
 } from '../../common/wire/index.ts';
 import type { Call } from '../call.ts';
 import { atStatement, withOutcome } from '../call-errors.ts';
-import { withoutContext } from '../compat/links/without-context.ts';
+import { withoutContext } from '../dqlite/links/without-context.ts';
 import type { RowsHandler, RunRequest, StatementText } from './link.ts';
 import type { PlainConnection } from './plain-connection.ts';
 import { refuseWrites } from './statement-effects.ts';

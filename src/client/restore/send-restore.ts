@@ -55,7 +55,7 @@ interface RestoreCaller {
 
 export interface RestoreOutcome
   extends Omit<DatabaseRestoreResult, 'backup' | 'loggedTo' | 'notes'> {
-  /** With `tables`: the full-text indexes that were rebuilt. A leader before 0.2.0 rebuilds none, and omits this. */
+  /** With `tables`: the full-text indexes that were rebuilt. */
   readonly rebuilt?: readonly string[];
 }
 
@@ -307,6 +307,6 @@ async function* stepsOf(source: PageImages | string, pages: number): AsyncGenera
 function notSupported(address: string): QuorateError {
   return new QuorateError(
     'NOT_SUPPORTED',
-    `the leader ${address} runs an older release of Quorate or C dqlite, which cannot restore or copy a database in a running cluster: upgrade the leader, or transfer leadership to an upgraded member`,
+    `the leader ${address} runs C dqlite, which cannot restore or copy a database in a running cluster: transfer leadership to a Quorate node`,
   );
 }

@@ -12,7 +12,7 @@ export interface StatementEvent {
   /** Time at which the call began, in ms since 1970. */
   readonly startedAt: number;
   readonly durationMs: number;
-  /** The part of `durationMs` in which the call waited for the write lock. Nodes of older releases do not report it. */
+  /** The part of `durationMs` in which the call waited for the write lock. */
   readonly waitedMs: number;
   /** Set if a concurrent transaction has taken the write lock for this call. */
   readonly lockReason: LockReason | undefined;
@@ -31,6 +31,6 @@ export interface ClusterActivity {
   readonly entries: readonly ActivityEntry[];
   /** Statements at which concurrent transactions have conflicted in the last five minutes: at most 100 of each node, the latest first. Absent if there are none. */
   readonly conflicts?: readonly ConflictEntry[];
-  /** The members whose activity is missing, because they did not answer or run an older release. */
+  /** The members whose activity is missing, because they did not answer or run C dqlite. */
   readonly unknown: readonly { readonly address: string; readonly reason: string }[];
 }

@@ -10,13 +10,13 @@ export interface FollowerReport {
   readonly state: string;
   /** Number of entries that the follower lacks. */
   readonly lag: number;
-  /** The leader's evidence that the follower makes progress. Leaders of older releases do not report it. */
+  /** The leader's evidence that the follower makes progress. */
   readonly health?: HealthEvidence | undefined;
 }
 
 /** State of one node, as `cluster.status(address)` reports it over the network. */
 export interface NodeStatusReport extends CommonNodeStatus {
-  /** Recent evidence that the node makes progress. Nodes of older releases do not report it. */
+  /** Recent evidence that the node makes progress. */
   readonly health?: HealthEvidence | undefined;
   /** Event counters since the node started, by name: syncs, entriesWritten, transactionsProposed, readRounds, … */
   readonly counters: Readonly<Record<string, number>>;

@@ -17,7 +17,7 @@ export const FIXED_LIMITS = {
   addressBytes: PROTOCOL,
   members: PROTOCOL,
   smallDatabasePages:
-    'it is the largest database that older releases can store; set databasePages for a quota',
+    'it is the largest database that C dqlite can store; set databasePages for a quota',
   raftHeaderBytes: PROTOCOL,
   raftPayloadBytes: PROTOCOL,
   appendEntriesBytes: REPLICATION,

@@ -46,12 +46,12 @@ export interface BackupReport {
   readonly loggedTo?: number | undefined;
   /**
    * Age in ms of the oldest write that this member has not found in the backup destination; 0 = there is none. Missing
-   * if the member has no data, does not archive the log, or runs an older release.
+   * if the member has no data, or does not archive the log.
    */
   readonly lagMs?: number | undefined;
-  /** A restore has all writes up to this log index, as far as this member has seen. Missing up to release 0.5.0. */
+  /** A restore has all writes up to this log index, as far as this member has seen. */
   readonly archivedIndex?: number | undefined;
-  /** The directory or bucket to which this member writes backups. Older releases omit this and later fields. */
+  /** The directory or bucket to which this member writes backups. */
   readonly place?: string | undefined;
   /** Whether this member would archive the log beside the backups; false with `--backup-log off`. */
   readonly keepsLog?: boolean | undefined;
@@ -165,7 +165,7 @@ export const NO_ROWID: bigint = -(2n ** 63n);
  *   callback has paused for a second, or if `timeoutMs` leaves little time for another;
  * - `last-retry`: it runs for the last time;
  * - `contention`: it begins with the same statement as others of which most have just conflicted. This lasts 1 to 4 s;
- * - `older-leader`: the leader runs an older release or C dqlite.
+ * - `older-leader`: the leader runs C dqlite.
  */
 export type LockReason =
   | 'schema'
@@ -185,6 +185,6 @@ export interface TableName {
 
 /** A table or view that uses a text key. */
 export interface TextKeyTable extends TableName {
-  /** Whether it uses `quorate_search_words`, which more releases lack than the other keys. */
+  /** Whether it uses `quorate_search_words`. */
   readonly usesSearchWords?: boolean | undefined;
 }

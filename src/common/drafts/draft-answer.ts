@@ -53,7 +53,7 @@ export type DraftAnswer =
   | { readonly kind: 'needs-lock'; readonly reason: LockReason };
 
 export const GONE: DraftAnswer = { kind: 'gone' };
-/** The answer of a node that cannot keep one more draft. Older releases accept only the reasons that they know. */
+/** The answer of a node that cannot keep one more draft. A client accepts only the reasons that it knows. */
 export const NO_PLACE: DraftAnswer = { kind: 'needs-lock', reason: 'size' };
 
 const FAILURE: Field<RequestFailure> = {

@@ -29,7 +29,7 @@ import {
 import type { Shown } from './same-result.ts';
 import type { Ticket } from './ticket.ts';
 
-/** In the order of their numbers in the protocol. Version 0.4.0 reads 'fractions' as 'seconds', which checks more. */
+/** In the order of their numbers in the protocol. */
 const CHECKED_TIMES = ['none', 'seconds', 'fractions'] as const;
 
 /** A draft takes the write lock rather than show a result that changes with each second, or within a second. */

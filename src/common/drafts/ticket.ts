@@ -32,7 +32,7 @@ const TICKET = objectOf({
 export type WantedIds = Omit<TicketRequest, 'number' | 'returned'>;
 /**
  * `number` is the one that the new ticket should get, so that it can be returned even if the answer never arrives; 0 = the
- * leader chooses, as older releases always do. `returned` is the number of a ticket that will not be replayed; 0 = none.
+ * leader chooses. `returned` is the number of a ticket that will not be replayed; 0 = none.
  */
 export type TicketRequest = Shaped<typeof REQUEST>;
 /** The values to which `sqlite_sequence` is raised. The ticket's ids follow them. Only AUTOINCREMENT tables have one. */

@@ -55,9 +55,8 @@ export interface NodeMeasurements {
   readonly events: readonly LogRecord[];
   /** Number of messages that the node has logged, by level. */
   readonly logged: { readonly info: number; readonly warn: number; readonly error: number };
-  /** Number of messages that could not be written to the log. Older releases do not report it. */
+  /** Number of messages that could not be written to the log. */
   readonly droppedLogMessages?: number | undefined;
-  /** Older releases do not report it. */
   readonly defects?: DefectCounts | undefined;
 }
 
@@ -105,7 +104,7 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly members: readonly Member[];
   /** Index of the last entry in this node's log. */
   readonly lastIndex: LogIndex;
-  /** Term of that entry. Missing in older releases. */
+  /** Term of that entry. */
   readonly lastTerm?: number | undefined;
   /** Index of the last log entry that is on this node's disk. */
   readonly stored: LogIndex;
@@ -117,11 +116,11 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly databases: readonly string[];
   /** True if the node may have lost data that it had acknowledged, so it neither votes nor acknowledges writes. */
   readonly quarantined: boolean;
-  /** True if the node cannot store writes, or is behind, for lack of disk space. Older releases may not report this. */
+  /** True if the node cannot store writes, or is behind, for lack of disk space. */
   readonly diskFull: boolean;
-  /** Missing if the disk cannot be measured, and in older releases. */
+  /** Missing if the disk cannot be measured. */
   readonly space?: SpaceReport | undefined;
-  /** Missing in older releases, which know only format 1. */
+  /** How far the node has converted its log to format 1. */
   readonly logDowngrade?: LogDowngradeState | undefined;
   /** The last log entry since the start that did not fit this node's data. */
   readonly mismatch?: MismatchReport | undefined;
@@ -133,9 +132,9 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** Why the node's recent `lease` reads got no lease, and so cost as much as `linearizable` ones. */
   readonly noLeaseReason?: string | undefined;
-  /** While a member lacks the text keys: up to ten tables and views that use them. Missing in releases that lack them. */
+  /** While a member lacks the text keys: up to ten tables and views that use them. */
   readonly textKeyTables?: readonly TextKeyTable[] | undefined;
-  /** Whether the node has `quorate_search_words`. Missing in releases that lack it. */
+  /** Always true: the node has `quorate_search_words`. */
   readonly hasSearchWords?: boolean | undefined;
   /** Set on a node with the option `replica`. */
   readonly replica?: ReplicaReport | undefined;
@@ -147,9 +146,9 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly longQueues?: readonly LongQueue[] | undefined;
   /** Size of the log on disk. */
   readonly logBytes: number;
-  /** Progress of long-running work, such as taking a snapshot or catching up with the log. Older releases report none. */
+  /** Progress of long-running work, such as taking a snapshot or catching up with the log. */
   readonly work: readonly WorkProgress[];
-  /** Version, memory, disk space and other facts about the node's process. Missing if unknown, and in older releases. */
+  /** Version, memory, disk space and other facts about the node's process. Missing if unknown. */
   readonly profile?: ProfileReport | undefined;
 }
 
@@ -162,13 +161,13 @@ export interface NodeProfile {
   readonly certificateEndsAt?: number | undefined;
   /** Why the node cannot use its current certificate or token files; missing if it can. */
   readonly credentialsProblem?: string | undefined;
-  /** Id of the key that encrypts the data directory; '' = not encrypted. Older releases do not report it. */
+  /** Id of the key that encrypts the data directory; '' = not encrypted. */
   readonly encryptionKeyId?: string | undefined;
   /** Flags of `quorate start` that match the node's options, with placeholders for paths and secrets. */
   readonly startFlags?: readonly string[] | undefined;
-  /** A `ConfiguredBy`, so that remedies can name a setting in those terms. Older releases do not report it. */
+  /** A `ConfiguredBy`, so that remedies can name a setting in those terms. */
   readonly configuredBy?: string | undefined;
-  /** Values of the settings in which members must agree, by flag. Older releases do not report them. */
+  /** Values of the settings in which members must agree, by flag. */
   readonly sharedSettings?: Readonly<Record<string, string>> | undefined;
   /** Numbers of voters and stand-bys that the node maintains as leader; missing if roles are assigned manually. */
   readonly wantedRoles?: { readonly voters: number; readonly standbys: number } | undefined;
@@ -176,7 +175,7 @@ export interface NodeProfile {
   readonly startsAlone?: boolean | undefined;
   /** URL of the node's dashboard, if it has one. */
   readonly dashboard?: string | undefined;
-  /** Tells the node's data directory from others on its host, such as a copy. Older releases do not report it. */
+  /** Tells the node's data directory from others on its host, such as a copy. */
   readonly directoryId?: string | undefined;
   /** Free bytes on the disk of the node's data directory, and the size of that disk. */
   readonly freeBytes?: number | undefined;

@@ -41,7 +41,7 @@ export function describedSql(sql: string): string | undefined {
   return text.startsWith(HINT, at) ? text.slice(at + HINT.length) : undefined;
 }
 
-/** Reads the answer to a `descriptionQuery`. It has none for a pragma, or from C dqlite and releases up to 0.1.0. */
+/** Reads the answer to a `descriptionQuery`. It has none for a pragma, or from C dqlite. */
 export function descriptionIn(answer: {
   readonly columns: readonly string[];
   readonly rows: readonly { readonly [column: number]: unknown }[];

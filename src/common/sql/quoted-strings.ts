@@ -1,6 +1,6 @@
 /**
  * The comment with which a statement asks for SQLite's rule that an unknown name in double quotes is a string. As part
- * of the text, it takes every path and passes every statement cache, and leaders of older releases ignore it.
+ * of the text, it takes every path and passes every statement cache, and a C leader ignores it.
  */
 const HINT = '/*quorate:dqs*/';
 /** A node puts EXPLAIN before a statement in order to examine it. */

@@ -8,8 +8,7 @@
  * - A tombstone stands for the newest entry of its name that was deleted to limit the size of the log, and has that
  *   entry's number, negated. It tells a reader that the deleted entries were all about other tables.
  *
- * Older releases know only changes. Their readers skip markers, whose names they never ask for, and never reach the
- * negative numbers. For their writers, see `TOMBSTONES_VALID`.
+ * The stored triggers, which plain SQLite runs, write only changes. See `TOMBSTONES_VALID`.
  */
 
 export const ROW_LOG = '__quorate_row';
@@ -17,8 +16,8 @@ export const ROW_LOG = '__quorate_row';
 export const LOGGED = `${ROW_LOG}_of_`;
 
 /**
- * Number of the entry whose presence says that the tombstones are complete. A leader of an older release deletes old
- * entries without leaving tombstones. It starts with the lowest number, so it deletes this entry first.
+ * Number of the entry whose presence says that the tombstones are complete. The stored triggers delete old
+ * entries without leaving tombstones. They start with the lowest number, so they delete this entry first.
  */
 export const TOMBSTONES_VALID = Number.MIN_SAFE_INTEGER;
 
@@ -41,6 +40,6 @@ export const ROW_LOG_TABLES = [
   `create table if not exists ${ROW_LOG} (
     number integer primary key, offset integer not null, name text not null, columns text not null, old text, new text
   )`,
-  // Only the triggers that leaders of older releases run use this table, for the rows that REPLACE is about to remove.
+  // Only the stored triggers use this table, for the rows that REPLACE is about to remove.
   `create table if not exists ${ROW_LOG}_replaced (old text not null)`,
 ];

@@ -2,10 +2,10 @@ import { type Connection, hangUp, type Network, type NodeId } from '../base/inde
 import {
   decodeExtensionResponse,
   EXTENSION_RESPONSE,
-  EXTENSION_VERSION,
   type ExtensionRequest,
   type ExtensionResponse,
   encodeExtensionRequest,
+  HELLO,
   startProtocol,
   type WireMessage,
 } from '../wire/index.ts';
@@ -28,7 +28,7 @@ export class QuestionConnection {
   readonly #closing = new AbortController();
   #connection: Connection | undefined;
   /** What is sent as soon as the connection is open. */
-  readonly #unsent = [encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION })];
+  readonly #unsent = [encodeExtensionRequest(HELLO)];
   #request = 0;
   readonly #pending: { readonly request: number; readonly answered: Answered }[] = [];
 

@@ -156,7 +156,7 @@ export const SIZED_BYTES: Field<Uint8Array> = {
   write: (writer, bytes) => writer.safe(bytes.length).raw(bytes),
   read: (reader) => reader.take(reader.safe()),
 };
-/** An optional integer at the end of a message, which older versions neither write nor read. */
+/** An optional integer at the end of a message, which the other side may neither write nor read. */
 export const INTEGER_IF_ANY: Field<number | undefined> = {
   write: (writer, value) => value !== undefined && writer.safe(value),
   read: (reader) => (reader.remaining > 0 ? reader.safe() : undefined),

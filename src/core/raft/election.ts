@@ -172,7 +172,7 @@ export function onRequestVoteResult(
     return;
   }
   if (result.term < expected) return;
-  // Older nodes omit `preVote` from results. Take their first answer as the pre-vote, and their second as the vote.
+  // Old versions of C dqlite omit `preVote` from results. Take their first answer as the pre-vote, and their second as the vote.
   const second = candidacy.disrupt || candidacy.answeredPreVote.has(from);
   const matches = result.preVote === undefined ? inPreVote || second : result.preVote === inPreVote;
   if (inPreVote || result.preVote !== false) candidacy.answeredPreVote.add(from);

@@ -1,7 +1,7 @@
 import type { Database, DatabaseConnection, StatementInfo } from '../../client/index.ts';
 import { quorateErrorOf } from '../../common/base/index.ts';
 import { classify, descriptionIn, descriptionQuery } from '../../common/sql/index.ts';
-import { describedByOlderLeader } from '../compat/hrana/older-description.ts';
+import { describeAsSubquery } from '../dqlite/hrana/subquery-description.ts';
 import { columnsJson } from './result-text.ts';
 
 /** Describes a pragma that changes a setting of its connection. */
@@ -40,7 +40,7 @@ async function describedWithin(
   const description = descriptionIn(
     await connection.execute(descriptionQuery(sql), [], { rows: 'indexed' }),
   );
-  if (description === undefined) return await describedByOlderLeader(sql, connection);
+  if (description === undefined) return await describeAsSubquery(sql, connection);
   return {
     ...description,
     columns: description.columns.map(({ name }) => name),

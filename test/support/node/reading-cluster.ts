@@ -1,4 +1,4 @@
-import { lacking } from '../../../proof/sim/twins/like-older.ts';
+import { lacking } from '../../../proof/sim/twins/lacking.ts';
 import { CALM_NETWORK } from '../../../proof/sim/twins/network.ts';
 import { ProcessClock } from '../../../proof/sim/twins/scheduler.ts';
 import type { ClientOptions } from '../../../src/client/index.ts';

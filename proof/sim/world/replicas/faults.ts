@@ -44,9 +44,7 @@ export const OF_THE_REPLICA: ReplicaFaults = {
     const bytesPerMs = betweenMagnitudes(scene.random, 30, 3000);
     endLater(scene, scene.world.network.narrow(routesOf(scene.slot.machine.address), bytesPerMs));
   },
-  'new IP address': ({ world: { network, fleet, profile }, slot }) => {
-    // A leader that dials cannot follow a replica to its new address.
-    if (profile.replicas?.hasDiallingMembers) return;
+  'new IP address': ({ world: { network, fleet }, slot }) => {
     network.strand((from, to) => from === slot.machine.address && fleet.addresses.includes(to));
   },
   partition: (scene) => {

@@ -36,8 +36,7 @@ export class Replicas {
       // A real replica waits for no sync.
       diskLatencyMs: { min: 0.05, max: 0.2 },
       isReticent: () => false,
-      dialsReplicas: () => false,
-      acceptsNodes: profile.replicas?.hasDiallingMembers === true,
+      acceptsNodes: false,
       formats: new LogFormats(
         world.stream('replica log formats'),
         { ...profile, formats },

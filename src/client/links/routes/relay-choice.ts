@@ -62,6 +62,6 @@ export class RelayChoice {
   whyNone(): string {
     const met = this.#met.entries();
     if (met.length === 0 || met.some(([, { mayRelay }]) => mayRelay)) return '';
-    return 'the nodes that it reaches cannot relay connections, because they run C dqlite or a release of Quorate up to 0.6.0';
+    return 'the nodes that it reaches cannot relay connections, because they run C dqlite';
   }
 }

@@ -545,6 +545,9 @@ export type KnownErrorCode =
   | 'MALFORMED'
   // A newer release of Quorate wrote the data. Run that release.
   | 'FORMAT_UNSUPPORTED'
+  // A node or client has met one that is more than one release older or newer.
+  // [Upgrade one release at a time](docs/operate/upgrade.md#skipping-releases), or restart all members together.
+  | 'RELEASE_UNSUPPORTED'
   // Appears in the log when [a C dqlite member](docs/integrations/dqlite.md#if-a-c-node-crashes) cannot receive a large
   // snapshot. Replace that member with a Quorate node.
   | 'SNAPSHOT_TOO_LARGE'

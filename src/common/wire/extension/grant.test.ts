@@ -24,12 +24,11 @@ const GRANT: Grant = {
   voters: [1n, 2n ** 64n - 1n],
 };
 
-/** The same grant from a leader of a release that does not state its idle limit. */
-const OLDER = {
+/** The JSON of that grant. */
+const SENT = {
   ...GRANT,
   loanNumber: undefined,
   turn: 7,
-  idleMs: undefined,
   counters: ['-9223372036854775808', '1', '5'],
   voters: ['1', '18446744073709551615'],
 };
@@ -37,22 +36,18 @@ const OLDER = {
 const textOf = (grant: Grant): string =>
   String(new ExtensionRowsReader().batch(encodeGrant(grant))[0][0]);
 
-it('a grant arrives as it was sent, in the form that older clients read', () => {
+it('a grant arrives as it was sent, in the form that the protocol specifies', () => {
   expect(decodeGrant(textOf(GRANT))).toEqual(GRANT);
-  expect(JSON.parse(textOf(GRANT))).toEqual({ ...OLDER, idleMs: 700 });
-});
-
-it('the grant of an older leader is understood', () => {
-  expect(decodeGrant(JSON.stringify(OLDER))).toEqual({ ...GRANT, idleMs: 0 });
+  expect(JSON.parse(textOf(GRANT))).toEqual(SENT);
 });
 
 it.each([
   'no JSON',
   'null',
-  JSON.stringify({ ...OLDER, root: undefined }),
-  JSON.stringify({ ...OLDER, pages: 1.5 }),
-  JSON.stringify({ ...OLDER, counters: ['1', '2'] }),
-  JSON.stringify({ ...OLDER, voters: ['one'] }),
+  JSON.stringify({ ...SENT, root: undefined }),
+  JSON.stringify({ ...SENT, pages: 1.5 }),
+  JSON.stringify({ ...SENT, counters: ['1', '2'] }),
+  JSON.stringify({ ...SENT, voters: ['one'] }),
 ])('a malformed grant is refused: %s', (text) => {
   expect(() => decodeGrant(text)).toThrow(DecodeError);
 });

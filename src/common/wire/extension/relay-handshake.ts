@@ -8,12 +8,7 @@ import {
   QuorateError,
 } from '../../base/index.ts';
 import { HANDSHAKE, MessageReader, type WireMessage } from '../message.ts';
-import {
-  EXTENSION_VERSION,
-  type ExtensionRequest,
-  encodeExtensionRequest,
-  RELAYS,
-} from './request.ts';
+import { type ExtensionRequest, encodeExtensionRequest, HELLO, RELAYS } from './request.ts';
 import { decodeExtensionResponse, EXTENSION_RESPONSE } from './response.ts';
 
 /** Each of these requests has a connection of its own, on which it follows Hello. */
@@ -79,8 +74,6 @@ export function relayHandshake(
       },
       close: (reason) => fail(reason ?? new Error('the connection was closed')),
     });
-    const asks = { asksMessageBytes: true, asksFeatures: true };
-    const hello = { type: 'hello', version: EXTENSION_VERSION, ...asks, token } as const;
-    connection.writeAll([HANDSHAKE, encodeExtensionRequest(hello)]);
+    connection.writeAll([HANDSHAKE, encodeExtensionRequest({ ...HELLO, token })]);
   });
 }

@@ -20,7 +20,7 @@ export type RestoreStep =
   | { readonly step: 'copy' }
   | {
       readonly step: 'commit';
-      /** Whether the leader refuses if a running instance would repeat a breaking migration. Older leaders ignore this. */
+      /** Whether the leader refuses if a running instance would repeat a breaking migration. */
       readonly refusesRepetition?: boolean | undefined;
     };
 

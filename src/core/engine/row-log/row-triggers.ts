@@ -5,10 +5,10 @@ import { VALUE_BYTES } from './row-encoding.ts';
 import { ENTRY_BYTES, LOG_BYTES } from './row-entries.ts';
 
 /*
- * Every logged table has triggers in the schema, although this release logs rows with the pre-update hook and compiles
+ * Every logged table has triggers in the schema, although Quorate logs rows with the pre-update hook and compiles
  * the triggers' work away. They are stored for three reasons:
  *
- * - A leader of an older release, or plain SQLite with a backup, runs them, and so keeps the log going.
+ * - A C leader, or plain SQLite with a backup, runs them, and so keeps the log going.
  * - They show the authorizer which statements can reach a logged table, through whichever triggers and foreign keys.
  * - SQLite empties a table without triggers in one step, and does not report its rows.
  */

@@ -1,11 +1,6 @@
 import { expect, test } from 'vitest';
 import { LIMITS } from '../../../common/base/index.ts';
-import {
-  ABILITIES,
-  LARGE_DATABASES,
-  NEW_TRIGGERS,
-  VECTOR_DEFINITIONS,
-} from '../../../common/wire/index.ts';
+import { ABILITIES, LARGE_DATABASES, NEW_TRIGGERS } from '../../../common/wire/index.ts';
 import type { MemberSoftware } from '../messages.ts';
 import { Members } from './members.ts';
 
@@ -54,20 +49,6 @@ test('definitions that need vectors or the log of changed rows wait until all me
   expect(
     membersBeside('c').definitionRefused('CREATE TABLE vector(v F32_BLOB(3))'),
   ).toBeUndefined();
-});
-
-test.each([
-  "CREATE INDEX i ON t(libsql_vector_idx(v, 'metric=L2'))",
-  'CREATE INDEX i ON t(libsql_vector_idx(v) /* by angle */)',
-  'CREATE INDEX i ON t(libsql_vector_idx(v)) -- by angle',
-  'CREATE INDEX i ON t("libsql_vector_idx"(v) DESC)',
-])('%s waits until all members can read it', (index) => {
-  const older = membersBeside('quorate', NEW_TRIGGERS);
-  expect(older.definitionRefused(index)).toMatch(
-    /^member b:1 runs an older version of Quorate, which cannot read/,
-  );
-  const current = membersBeside('quorate', NEW_TRIGGERS | VECTOR_DEFINITIONS);
-  expect(current.definitionRefused(index)).toBeUndefined();
 });
 
 test('clients learn who serves old names, in the JSON that every release reads', () => {

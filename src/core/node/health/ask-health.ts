@@ -21,7 +21,7 @@ const SPACE = objectOf({ space: optional(objectOf({ limitBytes: count, workingBy
 // An id is a number, or a string if it is large.
 const FOLLOWERS = objectOf({ followers: listOf(objectOf({ id: String, state: text() })) });
 
-/** What a member says of its health. Older releases leave out `health`. */
+/** What a member says of its health. */
 export type ReportedHealth = { readonly [K in keyof HealthFacts]?: HealthFacts[K] | undefined };
 
 /** Asks a Quorate node for its status. The result is empty if the node does not answer. Never rejects. */

@@ -4,7 +4,7 @@ import { askNode, type ProbeTarget } from './probe.ts';
 
 /**
  * Returns the members that the node lists; empty = it lists none, or did not answer. Unlike an identity request, this
- * also works with C dqlite and 0.1.0 build 1. Never rejects.
+ * also works with C dqlite and with every release. Never rejects.
  */
 export async function askMembers(target: ProbeTarget): Promise<readonly Member[]> {
   try {

@@ -44,7 +44,7 @@ function streamsOf(
     timers: { electionTimeoutMs: 100 },
     cluster: { isForeign: () => false },
     raft: { knows: () => true },
-    otherMembers: { spoke: () => undefined },
+    otherMembers: { spoke: () => undefined, unsupported: new Set() },
     transport: { heard: () => undefined, isExpected: (id: bigint) => id <= 3n },
     consensus: { step },
     onLeaderContact: () => undefined,
@@ -151,7 +151,7 @@ test('the commit index of a new leader counts as current only once it covers an 
   const streams = streamsOf(undefined, {
     raft: { knows: () => true, leader: 2n, term: 7, log },
     localData: { heard: (commit: number, isCurrent: boolean) => heard.push([commit, isCurrent]) },
-    otherMembers: { isC: () => false, spoke: () => undefined },
+    otherMembers: { isC: () => false, spoke: () => undefined, unsupported: new Set() },
   });
   const heartbeats = [1, 2, 3].flatMap((commit) =>
     encodeRaftMessage({

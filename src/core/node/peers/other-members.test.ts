@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { CALM_NETWORK, SimulatedNetwork } from '../../../../proof/sim/twins/network.ts';
 import { ProcessClock, Scheduler } from '../../../../proof/sim/twins/scheduler.ts';
+import { helloAnswer } from '../../../../test/support/hello-answer.ts';
 import {
   type Connection,
   type Logger,
@@ -13,6 +14,8 @@ import {
   ABILITIES,
   encodeClientResponse,
   encodeExtensionResponse,
+  RELEASE,
+  SEARCH_WORDS,
 } from '../../../common/wire/index.ts';
 import type { KnownNode } from '../../log/index.ts';
 import { type AskingNode, OtherMembers } from './other-members.ts';
@@ -21,15 +24,12 @@ import type { IdentityAnswer } from './probe.ts';
 const FAULTS = { ...CALM_NETWORK, latencyMs: 0.3, jitterMs: 0.2 };
 
 /** The answer to Hello of the node with this id. */
-function hello(id: bigint): Uint8Array {
-  return encodeExtensionResponse({
-    type: 'hello',
-    version: 1,
-    nodeId: id,
-    address: member(id).address,
-    requestsInFlight: 16,
-    batchesAhead: 2,
-  });
+function hello(id: bigint, release = RELEASE): Uint8Array {
+  return encodeExtensionResponse(helloAnswer(id, member(id).address, { release }));
+}
+
+function unannounced(id: bigint): Uint8Array {
+  return encodeExtensionResponse(helloAnswer(id, member(id).address, { release: undefined }));
 }
 
 const UNKNOWN_REQUEST = encodeClientResponse({
@@ -48,6 +48,7 @@ class World {
   readonly heard: boolean[] = [];
   readonly log: string[] = [];
   readonly messages: string[] = [];
+  readonly fatal: string[] = [];
   changes = 0;
   readonly #node: { stopping: boolean };
   readonly otherMembers: OtherMembers;
@@ -76,6 +77,9 @@ class World {
         forgetAbilities: (id: bigint) => this.doubted.push(id),
         forget: (id: bigint) => this.forgotten.push(id),
       },
+      members: [1n, 2n, 3n].map(member),
+      notice: { log: (message: string) => this.messages.push(message) },
+      fatal: (error: Error) => this.fatal.push(error.message),
       answered: () => undefined,
       announceMembers: () => {
         this.changes++;
@@ -163,7 +167,7 @@ describe('a member that only the others have reached', () => {
     expect(otherMembers.programs[3]).toMatchObject({ make: 'unknown', presumed: 0n });
   });
 
-  it('is judged by its own answer when it returns with an older release', async () => {
+  it('is judged by its own answer when it returns with fewer abilities', async () => {
     const world = await reportedAs(7, 7);
     await world.node(4n, Uint8Array.of(...hello(4n), ...who(4n, 1n)));
     await world.run(1_000);
@@ -219,7 +223,10 @@ describe('the abilities of the members', () => {
   });
 
   it.each<[string, IdentityAnswer]>([
-    ['an older release', { kind: 'quorate', id: 2n, address: member(2n).address, who: undefined }],
+    [
+      'a node that does not tell them',
+      { kind: 'quorate', id: 2n, address: member(2n).address, who: undefined },
+    ],
     ['a C node', { kind: 'c' }],
   ])('are reduced as soon as %s answers at the address of a newer node', async (_name, older) => {
     const world = new World(800);
@@ -245,6 +252,40 @@ describe('the abilities of the members', () => {
     expect(world.otherMembers.met(address, older)).toBe(true);
     await world.run(1_000);
     expect(world.otherMembers.can(2n, 6n)).toBe(true);
+    world.stop();
+  });
+});
+
+describe.each<[string, (id: bigint) => readonly Uint8Array[]]>([
+  [`0.${RELEASE + 2}.0`, (id) => [hello(id, RELEASE + 2)]],
+  ['0.7.0 or older', (id) => [unannounced(id), who(id, ABILITIES & ~SEARCH_WORDS)]],
+  ['0.7.0 or older', (id) => [unannounced(id), UNKNOWN_REQUEST]],
+])('a member that runs %s', (named, answer) => {
+  it('counts as down until it has another release, and stops this node only if no majority is left', async () => {
+    const world = new World(800);
+    const { otherMembers } = world;
+    const unsupported = new Set([2n]);
+    for (const id of [2n, 3n]) {
+      const supported = [unannounced(id), who(id, ABILITIES)];
+      await world.node(id, () => Buffer.concat(unsupported.has(id) ? answer(id) : supported));
+    }
+    const askAll = async (): Promise<readonly bigint[]> => {
+      for (const id of [2n, 3n]) {
+        otherMembers.askInBackground(member(id).address);
+        await world.run(100);
+      }
+      return [2n, 3n].filter((id) => otherMembers.unsupported.has(id));
+    };
+    otherMembers.configured([1n, 2n, 3n].map(member));
+    expect(await askAll()).toEqual([2n]);
+    expect(world.messages.join()).toContain(`${member(2n).address} runs Quorate ${named},`);
+    unsupported.clear();
+    unsupported.add(3n);
+    expect(await askAll()).toEqual([3n]);
+    expect(world.fatal).toEqual([]);
+    unsupported.add(2n);
+    await askAll();
+    expect(world.fatal[0]).toContain('restart all members together');
     world.stop();
   });
 });

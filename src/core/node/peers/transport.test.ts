@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest';
 import { TestClock } from '../../../../test/fakes/test-clock.ts';
 import { TestNetwork } from '../../../../test/fakes/test-network.ts';
+import { helloAnswer } from '../../../../test/support/hello-answer.ts';
 import { longTest } from '../../../../test/support/long-test.ts';
 import {
   type Logger,
@@ -79,7 +80,7 @@ function whoAnswer(id: NodeId, address: string, cluster: string): Uint8Array {
 }
 
 /** Answers Hello as the node `id`, as C does, or never. `cluster` is the name in the answer to Who. */
-function serve(address: string, who: NodeId | 'c' | 'silent', cluster?: string): Heard {
+function serve(address: string, who: NodeId | 'c' | 'silent', cluster = ''): Heard {
   const heard: Heard = { connects: 0, bytes: 0 };
   network.serve(address, (connection) => {
     const reader = new MessageReader();
@@ -89,9 +90,7 @@ function serve(address: string, who: NodeId | 'c' | 'silent', cluster?: string):
     const answers = (): Uint8Array[] => {
       if (who === 'silent') return [];
       if (who === 'c') return [UNKNOWN_REQUEST];
-      const hello = { type: 'hello', version: 1, requestsInFlight: 1, batchesAhead: 1 } as const;
-      const told = cluster === undefined ? UNKNOWN_REQUEST : whoAnswer(who, address, cluster);
-      return [encodeExtensionResponse({ ...hello, nodeId: who, address }), told];
+      return [encodeExtensionResponse(helloAnswer(who, address)), whoAnswer(who, address, cluster)];
     };
     connection.start({
       data: (bytes) => {
@@ -297,7 +296,7 @@ test('a connection is closed if a process that is not a node answers at the addr
   stop();
 });
 
-test('queued messages for a member are dropped if it now runs an older release', async () => {
+test('queued messages for a member are dropped if it now has fewer abilities', async () => {
   const heard = serve('n2:1', 'c');
   abler = true;
   send(2n);

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { routesOf } from '../../../../proof/sim/twins/bottlenecks.ts';
 import { SimulatedDisk } from '../../../../proof/sim/twins/disk.ts';
-import { diallingReplicas, lacking } from '../../../../proof/sim/twins/like-older.ts';
+import { lacking } from '../../../../proof/sim/twins/lacking.ts';
 import { Cluster } from '../../../../test/support/node/cluster.ts';
 import { encodeRaftConnect, NO_ADDRESS } from '../../../common/wire/index.ts';
 
@@ -42,7 +42,6 @@ function changeIpAddress(from: string, to: string): void {
 beforeEach(async () => {
   cluster = new Cluster();
   cluster.snapshot = { entries: 40, trailing: 5 };
-  cluster.process(3n).services = diallingReplicas;
   dials = 0;
   await cluster.network.at(PRIVATE).listen(PRIVATE, () => dials++);
   await cluster.three();
@@ -126,24 +125,4 @@ test('a leader closes the connection of a replica that it has not admitted', asy
   connection.write(encodeRaftConnect(REPLICA, NO_ADDRESS));
   await cluster.when(() => isClosed);
   expect(received).toBe(0);
-});
-
-test('a replica that listens follows leaders that dial it, and those that do not', async () => {
-  await launch(REPLICA);
-  await expectToFollow(1);
-  for (const leader of [3n, 2n, 3n]) {
-    await cluster.until(cluster.node(cluster.leader()?.status().id ?? 1n).transfer(leader));
-    await cluster.when(() => cluster.node(leader).isLeader());
-    await expectToFollow(Number(leader));
-  }
-});
-
-test('behind NAT, a replica says why a leader of 0.6.0 sends it nothing', async () => {
-  await cluster.until(cluster.node(1n).transfer(3n));
-  await launch(REPLICA, 'nat');
-  await cluster.when(() => stateOf() === 'forwarding', 20_000);
-  expect(cluster.node(REPLICA).status().replica?.reason).toContain('Upgrade the members');
-  await cluster.until(cluster.node(3n).transfer(1n));
-  await cluster.when(() => cluster.node(1n).isLeader());
-  await expectToFollow(1);
 });

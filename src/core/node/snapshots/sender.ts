@@ -1,6 +1,6 @@
 import { type Connection, LIMITS, type NodeId, QuorateError } from '../../../common/base/index.ts';
 import { encodeRaftMessage, LARGE_DATABASES, READS_FORMAT_2 } from '../../../common/wire/index.ts';
-import { refuseLarge } from '../compat/snapshots/size-up-to-build-2.ts';
+import { refuseLarge } from '../dqlite/snapshots/size-limit.ts';
 import { noticeMessage } from '../peers/notices.ts';
 import type { SendingNode } from '../peers/transport.ts';
 import { pause } from './cut-task.ts';

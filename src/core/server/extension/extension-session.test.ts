@@ -8,7 +8,12 @@ import {
 import { HELLO_WORD, SessionHarness, settle } from '../../../../test/support/session-harness.ts';
 import { logIndex, QuorateError } from '../../../common/base/index.ts';
 import { sha256 } from '../../../common/platform/index.ts';
-import { ExtensionRowsWriter, encodeClientRequest } from '../../../common/wire/index.ts';
+import {
+  ExtensionRowsWriter,
+  encodeClientRequest,
+  HELLO,
+  RELEASE,
+} from '../../../common/wire/index.ts';
 
 function run(request: number, part: Partial<SentRun> = {}): SentRequest {
   return {
@@ -65,23 +70,45 @@ describe('Hello', () => {
     ]);
   });
 
-  test.each([
-    [undefined, '[]', []],
-    [true, '{"entries":[],"conflicts":[]}', [{ type: 'locked', request: 2, reason: 5 }]],
-  ])(
-    'only a client that asks hears of concurrent transactions: %s',
-    async (asksConcurrency, json, locked) => {
+  test.each([RELEASE - 1, RELEASE, RELEASE + 1])(
+    'accepts the release %i, and tells its own',
+    (release) => {
       const at = SessionHarness.open({}, '');
-      at.ask({ type: 'hello', version: 1, asksConcurrency });
-      at.take();
-      at.ask({ type: 'activity', request: 1 });
-      await settle();
-      expect(at.answers()).toEqual([{ type: 'activity', request: 1, json }]);
-      at.ask(run(2));
-      at.node.calls[0].sink.locked?.('last-retry');
-      expect(at.answers()).toEqual(locked);
+      at.ask({ type: 'hello', version: 1, release });
+      expect(at.answers()).toMatchObject([{ type: 'hello', release: RELEASE }, { type: 'leader' }]);
+      expect(at.ended).toBeUndefined();
     },
   );
+
+  test.each([RELEASE - 2, RELEASE + 2])(
+    'refuses the release %i, after telling its own',
+    (release) => {
+      const at = SessionHarness.open({}, '');
+      at.ask({ type: 'hello', version: 1, release });
+      expect(at.answers()).toMatchObject([
+        { type: 'hello', release: RELEASE },
+        {
+          type: 'failure',
+          code: 'RELEASE_UNSUPPORTED',
+          message: expect.stringContaining(`0.${release}.0`),
+        },
+      ]);
+      expect(at.ended).toBeDefined();
+    },
+  );
+
+  test('is followed by news of concurrent transactions', async () => {
+    const at = SessionHarness.open({}, '');
+    at.ask(HELLO);
+    at.take();
+    at.ask({ type: 'activity', request: 1 });
+    await settle();
+    const json = '{"entries":[],"conflicts":[]}';
+    expect(at.answers()).toEqual([{ type: 'activity', request: 1, json }]);
+    at.ask(run(2));
+    at.node.calls[0].sink.locked?.('last-retry');
+    expect(at.answers()).toEqual([{ type: 'locked', request: 2, reason: 5 }]);
+  });
 
   test('no request of the extension works before it', () => {
     const at = SessionHarness.open({}, '');

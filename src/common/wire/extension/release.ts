@@ -1,0 +1,35 @@
+/**
+ * The release of this code, which nodes and clients announce in Hello: the minor number of its version. Between releases
+ * it is that of the next one. Raising it moves the window of releases that this one works with.
+ */
+export const RELEASE = 9;
+
+/** A peer that announces no release counts as 0.8.0, unless it lacks something that 0.8.0 has. */
+export const UNANNOUNCED_RELEASE = 8;
+/** Stands for all releases before that one, since they cannot be told apart. */
+export const RELEASE_BEFORE_UNANNOUNCED = 7;
+
+/** Whether this release works with a node or client of that one. Each works with the previous and the next release. */
+export function isSupportedRelease(release: number): boolean {
+  return Math.abs(release - RELEASE) <= 1;
+}
+
+/** Says why the client or node `peer` is refused. A remedy should follow. */
+export function releaseMismatch(peer: string, release: number): string {
+  const runs = `${versionOf(release)}${release === RELEASE_BEFORE_UNANNOUNCED ? ' or older' : ''}`;
+  return `${peer} runs Quorate ${runs}, but this release works only with ${versionOf(RELEASE - 1)} to ${versionOf(RELEASE + 1)}`;
+}
+
+/** Says why the member at `address` cannot be in one cluster with this node, and what to do. */
+export function memberReleaseMismatch(address: string, release: number): string {
+  const between = versionOf(release < RELEASE ? release + 1 : release - 1);
+  return (
+    `${releaseMismatch(`the member at ${address}`, release)}. ` +
+    `Go through ${between}: run it on every member first, one at a time. ` +
+    'Or restart all members together: stop them all, and then start each with the same release'
+  );
+}
+
+function versionOf(release: number): string {
+  return `0.${release}.0`;
+}
