@@ -30,14 +30,35 @@ export function systemUse(pids: readonly number[]): SystemUse | undefined {
 function useOf(pid: number): SystemUse {
   const io = readFileSync(`/proc/${pid}/io`, 'utf8');
   const field = (name: string): number => Number(io.match(`\\n${name}: (\\d+)`)?.[1] ?? 0);
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  // The name is in parentheses and may contain blanks.
-  const rest = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  const rest = statOf(pid);
   return {
     cpuSeconds: (Number(rest[11]) + Number(rest[12])) / TICKS,
     writtenBytes: field('write_bytes'),
     residentBytes: Number(rest[21]) * PAGE,
   };
+}
+
+/** Returns the fields that follow the name of a process, which is in parentheses and may contain blanks. */
+function statOf(pid: number): string[] {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+}
+
+/** Returns the CPU time of all processes that the main thread of `pid` has started, and theirs, also if they have ended. */
+export function descendantCpuSeconds(pid: number): number {
+  const ended = statOf(pid).slice(13, 15);
+  let seconds = (Number(ended[0]) + Number(ended[1])) / TICKS;
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? [];
+  for (const child of children.map(Number)) {
+    try {
+      const own = statOf(child).slice(11, 13);
+      seconds += (Number(own[0]) + Number(own[1])) / TICKS + descendantCpuSeconds(child);
+    } catch {
+      // The child has just ended, so its time has moved to the parent.
+      return descendantCpuSeconds(pid);
+    }
+  }
+  return seconds;
 }
 
 /** Operations that the disk of a directory has completed, for all processes. */

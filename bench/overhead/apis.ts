@@ -9,7 +9,7 @@ import type { Api, Execute, Handle, Values } from './scenario.ts';
 /** The default in a container with 2 GB. */
 const MEMORY_BYTES = 512 * 2 ** 20;
 /** Only CPU time counts, so nothing should time out on a busy machine. */
-const PATIENCE_MS = 1_800_000;
+export const PATIENCE_MS = 1_800_000;
 
 interface SyncStatement {
   all(...values: Values): unknown;
@@ -34,6 +34,14 @@ export async function embeddedNode(build: Build, dir: string): Promise<QuorateNo
   });
   await node.ready();
   return node;
+}
+
+/** Makes the drop-in drivers of this process run a node of their own. */
+export async function configureDropIn(directory: string): Promise<void> {
+  process.env.QUORATE_DIR = join(directory, 'node');
+  process.env.QUORATE_ADDRESS = await freeAddress();
+  process.env.QUORATE_PEERS = process.env.QUORATE_ADDRESS;
+  process.env.QUORATE_STANDBY = '0';
 }
 
 function ownHandle(own: Database): Handle {
@@ -84,10 +92,7 @@ export async function openerFor(
       return (name) => ownHandle(node.database(name, { timeoutMs: PATIENCE_MS }));
     }
     case 'better-sqlite3': {
-      process.env.QUORATE_DIR = join(directory, 'node');
-      process.env.QUORATE_ADDRESS = await freeAddress();
-      process.env.QUORATE_PEERS = process.env.QUORATE_ADDRESS;
-      process.env.QUORATE_STANDBY = '0';
+      await configureDropIn(directory);
       const { default: Driver } = await import(entryOf(build, api));
       return (name) => syncHandle(new Driver(fileOf(name), { timeout: PATIENCE_MS }));
     }

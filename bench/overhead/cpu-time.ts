@@ -17,17 +17,17 @@ export interface Cost {
   readonly digest: string;
 }
 
-function cpuUs(): number {
+export function cpuUs(): number {
   const { user, system } = process.cpuUsage();
   return user + system;
 }
 
-/** Waits until this process is idle, so that work in the background counts for the call that has caused it. */
-export async function untilQuiet(): Promise<void> {
+/** Waits until this process, or whatever `usedUs` counts, is idle. Work in the background then counts for its cause. */
+export async function untilQuiet(usedUs = cpuUs): Promise<void> {
   for (let tries = 0; tries < QUIET_TRIES; tries++) {
-    const before = cpuUs();
+    const before = usedUs();
     await sleep(QUIET_MS);
-    if (cpuUs() - before < QUIET_CPU_US) return;
+    if (usedUs() - before < QUIET_CPU_US) return;
   }
   throw new Error('the process does not become idle');
 }

@@ -1,0 +1,21 @@
+import { BLOBS_OUT, DUMP, FEED, NARROW_ROWS, WIDE_ROWS } from './exports.ts';
+import { BATCH, BLOBS_IN, INSERT_LOOP, READ_THEN_WRITE } from './imports.ts';
+import type { Kind } from './kind.ts';
+import { LOCK_WAITERS } from './locks.ts';
+import { NEW_TENANT, TEST_DATABASE, TEST_FILE } from './new-databases.ts';
+
+export const KINDS: Readonly<Record<string, Kind>> = {
+  'new/test': TEST_DATABASE,
+  'new/test-file': TEST_FILE,
+  'new/tenant': NEW_TENANT,
+  'in/loop': INSERT_LOOP,
+  'in/read-then-write': READ_THEN_WRITE,
+  'in/batch': BATCH,
+  'in/blobs': BLOBS_IN,
+  'out/rows': NARROW_ROWS,
+  'out/wide': WIDE_ROWS,
+  'out/blobs': BLOBS_OUT,
+  'out/feed': FEED,
+  'out/dump': DUMP,
+  'lock/waiters': LOCK_WAITERS,
+};
