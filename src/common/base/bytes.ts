@@ -120,6 +120,8 @@ function putU32(bytes: Uint8Array, at: number, value: number): void {
 
 /** Up to this length, a loop writes ASCII text faster than TextEncoder does. */
 const SHORT_TEXT = 24;
+/** Up to this length, a loop copies bytes faster than making a view of them does. */
+const SHORT_PART = 48;
 
 /** Size of the buffer that `ByteWriter.pooled` writers share. It is not freed while any of their output is in use. */
 const POOL_BYTES = 8 * 1024;
@@ -191,7 +193,9 @@ export class ByteWriter {
       return;
     }
     const { length } = this;
-    const grown = new Uint8Array(Math.max((this.#limit - this.#start) * 2, length + count));
+    // A large field is followed by small ones, for which the buffer would otherwise be doubled and copied at once.
+    const needed = length + count + Math.floor(count / 64);
+    const grown = new Uint8Array(Math.max((this.#limit - this.#start) * 2, needed));
     grown.set(this.#bytes.subarray(this.#start, this.#end));
     this.#bytes = grown;
     this.#start = 0;
@@ -239,6 +243,15 @@ export class ByteWriter {
   raw(bytes: Uint8Array): this {
     const at = this.#reserve(bytes.length);
     this.#bytes.set(bytes, at);
+    return this;
+  }
+
+  /** Like `raw`, for a part of `source`. */
+  part(source: Uint8Array, start: number, length: number): this {
+    if (length > SHORT_PART) return this.raw(source.subarray(start, start + length));
+    const at = this.#reserve(length);
+    const bytes = this.#bytes;
+    for (let i = 0; i < length; i++) bytes[at + i] = source[start + i];
     return this;
   }
 
