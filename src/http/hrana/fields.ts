@@ -10,8 +10,12 @@ export class ProtocolError extends HttpError {
 /** A JSON object. An optional field may be missing or null. */
 export type Fields = Readonly<Record<string, unknown>>;
 
+function isRecord(json: unknown): json is Fields {
+  return typeof json === 'object' && json !== null && !Array.isArray(json);
+}
+
 export function recordOf(json: unknown, what: string): Fields {
-  if (typeof json === 'object' && json !== null && !Array.isArray(json)) return { ...json };
+  if (isRecord(json)) return json;
   throw new ProtocolError(`${what} must be an object`);
 }
 

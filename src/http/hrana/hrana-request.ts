@@ -41,6 +41,7 @@ export function bound({ sql, values, named }: Statement): StatementText {
       `${values.length} values were given, but the statement has only ${count} parameters`,
     );
   }
+  if (values.length === count && named.length === 0) return positional(sql, values);
   const all: (Value | undefined)[] = [...values];
   for (const [name, value] of named) {
     const numbers = [...names].filter(([, known]) => isNamed(known, name));
@@ -56,7 +57,11 @@ export function bound({ sql, values, named }: Statement): StatementText {
     const name = names.get(at + 1);
     throw parameterError(`parameter ${name === '?' ? at + 1 : name} has no value`);
   });
-  return { sql, parameters: { kind: 'positional', values: complete, exact: true } };
+  return positional(sql, complete);
+}
+
+function positional(sql: string, values: readonly Value[]): StatementText {
+  return { sql, parameters: { kind: 'positional', values, exact: true } };
 }
 
 /** Whether a placeholder such as `:id` has this name, given with or without the prefix. A plain `?` has no name. */

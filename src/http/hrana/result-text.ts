@@ -16,7 +16,8 @@ const ANSWER_CHARACTERS = LIMITS.clientMessageBytes;
 export class ResultText {
   readonly #wantsRows: boolean;
   readonly #share: MemoryReservation;
-  readonly #abort = new AbortController();
+  /** Created on demand, since a batch has thousands of statements and uses no signal. */
+  #abort: AbortController | undefined;
   #rows = '';
   #attempts = 0;
   #tooLarge: string | undefined;
@@ -28,6 +29,7 @@ export class ResultText {
 
   /** A signal that aborts the statement when its result gets too large. A write takes effect regardless. */
   get signal(): AbortSignal {
+    this.#abort ??= new AbortController();
     return this.#abort.signal;
   }
 
@@ -44,8 +46,8 @@ export class ResultText {
 
   #add(rows: readonly Value[][]): void {
     if (this.#tooLarge !== undefined) return;
-    let text = '';
-    for (const row of rows) text += `${text === '' ? '' : ','}${rowJson(row)}`;
+    // `join` makes one flat string. Appending would keep several objects for each value until the answer is sent.
+    const text = rows.map(rowJson).join();
     if (!this.#share.take(text.length)) {
       this.#tooLarge = 'too many large HTTP responses are in progress';
     } else if (this.#rows.length + text.length > ANSWER_CHARACTERS) {
@@ -55,7 +57,7 @@ export class ResultText {
       return;
     }
     this.#rows = '';
-    this.#abort.abort();
+    this.#abort?.abort();
   }
 
   /** Throws RESULT_TOO_LARGE if the rows exceeded a size limit. `outcome` tells the client if its write committed. */
