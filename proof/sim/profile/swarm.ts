@@ -38,6 +38,7 @@ const TINY: Readonly<Record<ThresholdName, readonly number[]>> = {
   temporaryBufferBytes: [1, 5_000],
   cachedStatementBytes: [1, 2_000],
   idleSessionConnections: [1, 2],
+  exploredPages: [1, 2],
 };
 
 export const THRESHOLD_NAMES = Object.keys(TINY) as readonly ThresholdName[];

@@ -8,6 +8,11 @@ export type * from './public.ts';
 export { RecentEvents } from './recent-events.ts';
 export { NO_LOCKS, type RequestRecorder } from './request-recorder.ts';
 export { SharedRequest } from './shared-request.ts';
-export { applicationSql, isOwnStatement, withoutValues } from './shown-sql.ts';
+export {
+  applicationSql,
+  asksForChangedTables,
+  isOwnStatement,
+  withoutValues,
+} from './shown-sql.ts';
 export { SLOW_MS, StatementRecorder } from './statement-recorder.ts';
 export { type Work, WorkTracker, workText } from './work-tracker.ts';

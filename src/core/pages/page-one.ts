@@ -14,6 +14,11 @@ export function headerPages(pageOne: Uint8Array): number {
   return header(pageOne, 28);
 }
 
+/** Returns the first trunk page of the free list from page 1 (offset 32); 0 = the list is empty. */
+export function headerFirstTrunk(pageOne: Uint8Array): number {
+  return header(pageOne, 32);
+}
+
 /** Returns the length of the free list from page 1 (offset 36). */
 export function headerFreePages(pageOne: Uint8Array): number {
   return header(pageOne, 36);

@@ -1,12 +1,18 @@
-import { expect, test, vi } from 'vitest';
+import { afterEach, expect, test, vi } from 'vitest';
 import { codeOf, EnginePair, one, rows } from '../../../../test/support/engine-pair.ts';
 import { ManualClock } from '../../../../test/support/machine/world.ts';
-import { randomBelow, SeededRandom } from '../../../common/base/index.ts';
+import { seedsOr } from '../../../../test/support/seeds.ts';
+import { randomBelow, SeededRandom, THRESHOLDS } from '../../../common/base/index.ts';
 import type { Connection } from '../../engine/index.ts';
 import { ChangedTables } from './changed-tables.ts';
 
 const LIST =
   'select json_group_array(json_array(tbl_name, rootpage)) from sqlite_schema where rootpage > 0';
+
+const { exploredPages } = THRESHOLDS;
+afterEach(() => {
+  exploredPages.value = exploredPages.usual;
+});
 
 /** A database whose published versions are compared after each write. */
 class Observed {
@@ -116,6 +122,44 @@ test.each(["'t'", "'[['", "'{}'", "'[1]'", `'[["a"]]'`, `'[["a", -1]]'`, `'[[1, 
   },
 );
 
+/** Returns a database with two tables of 3,000 leaves, whose first rows overflow, and a small table. Tracking has not begun. */
+function largeDatabase(): Observed {
+  const db = new Observed();
+  for (const table of ['a', 'b']) {
+    db.pair.write(`create table ${table} (id integer primary key, x, n);
+      with recursive c(i) as (select 1 union all select i + 1 from c where i < 3000)
+      insert into ${table} select i, randomblob(iif(i % 1000 = 0, 10000, 3000)), 2 from c`);
+  }
+  db.pair.write('create table small (x)');
+  return db;
+}
+
+test('reads only a few pages of a large database, and still tells its tables apart', () => {
+  const db = largeDatabase();
+  const pageIn = vi.spyOn(db.pair.store.memory, 'pageIn');
+  expect(db.look()).toBe('a,b,small,sqlite_schema');
+  expect(db.write('insert into small values (zeroblob(20000))')).toBe('small');
+  expect(db.write('delete from small')).toBe('small');
+  expect(db.write('update b set n = 3 where id = 2500')).toBe('b');
+  expect(db.write('update a set n = 3 where id = 1500')).toBe('a');
+  expect(db.write('delete from a where id = 2000')).toBe('a');
+  expect(pageIn.mock.calls.length).toBeLessThan(200);
+});
+
+test('names all tables that may have an overwritten overflow page, until it has found the page a few reads at a time (TOLD)', () => {
+  const db = largeDatabase();
+  db.look();
+  const pageIn = vi.spyOn(db.pair.store.memory, 'pageIn');
+  const answers = new Set<string>();
+  for (let step = 0; step < 30; step++) {
+    db.pair.write('update b set n = n + 1 where id = 1000');
+    pageIn.mockClear();
+    answers.add(db.look());
+    expect(pageIn.mock.calls.length).toBeLessThan(2 * exploredPages.value);
+  }
+  expect([[...answers].at(0), [...answers].at(-1)]).toEqual(['a,b', 'b']);
+});
+
 /** Two tables with row ids, one of them with an index, and two whose long keys are in interior pages, too. */
 const DEFINITIONS = {
   a: 'create table a (id integer primary key, x)',
@@ -161,14 +205,8 @@ function imported(random: SeededRandom): readonly (readonly [sql: string, table:
   ];
 }
 
-test.each([
-  [104, 'none'],
-  [108, 'none'],
-  [152, 'none'],
-  [156, 'none'],
-  [130, 'full'],
-  [127, 'incremental'],
-])('no change is left out, and no other table is named: seed %d', (seed, vacuum) => {
+/** Writes at random, and compares the reported tables with those whose content differs. `restartSteps`: how often tracking begins anew. */
+function compareWithContent(seed: number, vacuum: string, restartSteps?: number): void {
   const random = new SeededRandom(seed);
   const db = new Observed();
   db.pair.write(`pragma auto_vacuum = ${vacuum}`);
@@ -181,6 +219,10 @@ test.each([
     );
   let before = content();
   for (let step = 0; step < 70; step++) {
+    if (restartSteps !== undefined && step % restartSteps === 0) {
+      db.changed.close();
+      db.look();
+    }
     const written = new Set<string>();
     const writes = randomBelow(random, 4) === 0 ? imported(random) : [drawn(random)];
     for (const [sql, table] of writes) {
@@ -195,9 +237,29 @@ test.each([
       if (after[i] !== before[i])
         expect([step, table, told.has(table)]).toEqual([step, table, true]);
       // A table that VACUUM moves in the file is reported, too.
-      if (told.has(table) && vacuum === 'none')
+      if (told.has(table) && vacuum === 'none' && exploredPages.value === exploredPages.usual)
         expect([step, table, written.has(table)]).toEqual([step, table, true]);
     }
     before = after;
   }
+}
+
+test.each([
+  [104, 'none'],
+  [108, 'none'],
+  [152, 'none'],
+  [156, 'none'],
+  [130, 'full'],
+  [127, 'incremental'],
+])('no change is left out, and no other table is named: seed %d', (seed, vacuum) => {
+  compareWithContent(seed, vacuum);
+});
+
+test.each(seedsOr(12))('no change is left out while most pages are unread: seed %d', (seed) => {
+  exploredPages.value = [0, 1, 3, 20][seed % 4];
+  compareWithContent(
+    seed,
+    ['none', 'none', 'full', 'incremental', 'none'][seed % 5],
+    [4, 15, 35][seed % 3],
+  );
 });

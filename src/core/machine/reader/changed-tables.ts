@@ -154,8 +154,8 @@ class Watched {
       this.#tables = tables;
       this.#roots = roots;
     }
-    this.#trees.update(before, next.version, pages, new Set([...this.#roots.values()].flat()));
-    const changed = this.#trees.treesOf(pages);
+    const trees = new Set([...this.#roots.values()].flat());
+    const changed = this.#trees.update(before, next.version, pages, trees);
     for (const [name, roots] of this.#roots) {
       if (name !== SCHEMA && roots.some((root) => changed.has(root))) this.#note(name, index);
     }

@@ -1,5 +1,9 @@
 import type { LockReason } from '../../../common/base/index.ts';
-import { applicationSql, withoutValues } from '../../../common/metrics/index.ts';
+import {
+  applicationSql,
+  asksForChangedTables,
+  withoutValues,
+} from '../../../common/metrics/index.ts';
 import { ALL_RIGHTS } from '../../../common/rights/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import type { TransactionProgress } from '../../../common/wire/index.ts';
@@ -10,6 +14,8 @@ type Statements = readonly { readonly sql: string }[];
 
 /** Stands for the SQL of any schema request. Most of them are the heartbeats of instances. */
 const MIGRATION = '(migration)';
+/** Stands for the query with which listeners ask for the changed tables. It takes long after a large transaction. */
+const LISTENER = '(changed tables for a listener)';
 const UNKNOWN: Caller = {
   name: 'an unknown client',
   rights: ALL_RIGHTS,
@@ -71,6 +77,7 @@ export class Trail {
   /** The last SQL without its values. Unless `withOwn` is set, '' stands for Quorate's own statements. */
   sql(withOwn: boolean): string {
     if (this.#last === MIGRATION && !withOwn) return '';
+    if (typeof this.#last === 'string' && asksForChangedTables(this.#last)) return LISTENER;
     const statements = typeof this.#last === 'string' ? [{ sql: this.#last }] : this.#last;
     const shown = applicationSql(this.database, statements);
     return shown === '' && withOwn ? withoutValues(statements.at(-1)?.sql ?? '') : shown;
