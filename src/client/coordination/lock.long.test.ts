@@ -2,9 +2,12 @@ import { expect, test } from 'vitest';
 import { ProcessClock } from '../../../proof/sim/twins/scheduler.ts';
 import type { World } from '../../../proof/sim/world/world.ts';
 import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
+import { seedsOr } from '../../../test/support/seeds.ts';
+import { randomBelow } from '../../common/base/index.ts';
 import { defineMigrations, operate, sqlMigration } from '../../migrations/index.ts';
 import { createClient } from '../client.ts';
 import type { Database, Lock } from '../types/index.ts';
+import { heldLocks } from './lease.ts';
 
 /** An instance whose process can stand still. */
 function program(world: World, host: string): { database: Database; clock: ProcessClock } {
@@ -263,6 +266,103 @@ test('waiting instances are served in order, even if one instance takes the lock
     isOver = true;
     await worker;
     expect(order.slice(0, 4)).toEqual(['a', 'b', 'c', 'd']);
+  }));
+
+/** Returns instances that have found the leader, with the tables of locks. */
+async function warmPrograms(world: World, count: number): Promise<ReturnType<typeof program>[]> {
+  const programs = Array.from({ length: count }, (_, i) => program(world, `instance ${i}`));
+  for (const { database } of programs) await database.lock('l', {}, async () => undefined);
+  return programs;
+}
+
+test.each([1, 3])(
+  'a queue of 100 callers of %d instances moves about as fast as one caller takes the lock in turn',
+  (count) =>
+    story(81, async (world) => {
+      const programs = await warmPrograms(world, count);
+      const take = (i: number): Promise<number> =>
+        programs[i % count].database.lock('l', {}, async () => i);
+      const began = world.scheduler.now();
+      for (let i = 0; i < 100; i++) await take(i);
+      const inTurn = world.scheduler.now() - began;
+      const waiting: Promise<number>[] = [];
+      await programs[0].database.lock('l', {}, async () => {
+        for (let i = 0; i < 100; i++) {
+          waiting.push(take(i));
+          await world.sleep(30);
+        }
+        await world.sleep(500);
+        expect(await heldLocks(programs[0].database)).toMatchObject([{ waiting: 100 }]);
+      });
+      const released = world.scheduler.now();
+      await Promise.all(waiting);
+      // The time is simulated, so it counts round trips and pauses, whatever the load of the machine.
+      expect(world.scheduler.now() - released).toBeLessThan(1.5 * inTurn + 100);
+    }),
+);
+
+test.each(seedsOr(4))(
+  'callers are served in the order of their arrival, while others give up or die: seed %d',
+  (seed) =>
+    story(seed, async (world) => {
+      const random = world.stream('callers');
+      const [dying, ...living] = await warmPrograms(world, 4);
+      const served: { caller: number; token: number }[] = [];
+      const patient: number[] = [];
+      const calls: Promise<unknown>[] = [];
+      let inside = 0;
+      const work = async (caller: number, { token }: Lock): Promise<void> => {
+        expect(++inside).toBe(1);
+        served.push({ caller, token });
+        await world.sleep([0, 0, 5, 400][randomBelow(random, 4)]);
+        inside--;
+      };
+      await living[0].database.lock('l', {}, async () => {
+        for (let caller = 0; caller < 40; caller++) {
+          const { database } = living[randomBelow(random, living.length)];
+          const run = (lock: Lock): Promise<void> => work(caller, lock);
+          const limitMs = 1 + randomBelow(random, 12_000);
+          const kind = randomBelow(random, 8);
+          if (kind === 0) dying.database.lock('l', {}, run).catch(() => undefined);
+          else if (kind === 1) {
+            const call = database.lock('l', { timeoutMs: limitMs }, run);
+            calls.push(call.catch(({ code }) => expect(code).toBe('TIMEOUT')));
+          } else if (kind === 2) {
+            const controller = new AbortController();
+            void world.sleep(limitMs).then(() => controller.abort());
+            const call = database.lock('l', { signal: controller.signal }, run);
+            calls.push(call.catch(({ code }) => expect(code).toBe('ABORTED')));
+          } else {
+            patient.push(caller);
+            calls.push(database.lock('l', {}, run));
+          }
+          await world.sleep(150);
+        }
+        dying.clock.kill();
+      });
+      await Promise.all(calls);
+      const callers = served.map(({ caller }) => caller);
+      const tokens = served.map(({ token }) => token);
+      expect(callers).toEqual(callers.toSorted((a, b) => a - b));
+      expect(callers).toEqual(expect.arrayContaining(patient));
+      expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
+    }),
+);
+
+test('a caller that gives up wakes the next one of its instance, which does not wait for its renewal', () =>
+  story(82, async (world) => {
+    const [holder, other] = (await warmPrograms(world, 2)).map(({ database }) => database);
+    const events: string[] = [];
+    await holder.lock('l', {}, async () => {
+      other
+        .lock('l', { timeoutMs: 300 }, async () => undefined)
+        .catch(() => events.push('gave up'));
+      await world.sleep(100);
+      void other.lock('l', {}, async () => events.push('served'));
+      await world.sleep(400);
+    });
+    await world.sleep(500);
+    expect(events).toEqual(['gave up', 'served']);
   }));
 
 test('a long transaction of another instance does not lose the lock, and does not alarm its holder', () =>
