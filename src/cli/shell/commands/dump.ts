@@ -13,7 +13,7 @@ import {
 } from '../../../common/sql/index.ts';
 import { UsageError } from '../../../settings/index.ts';
 import { contentInsert } from '../load/content-rows.ts';
-import { literalRows } from '../load/exact-values.ts';
+import { forEachLiteralRow } from '../load/exact-values.ts';
 import { computedColumns, fts5Command, indexedRows } from '../load/external-index.ts';
 import type { RowReader } from '../load/row-reader.ts';
 import { hasHiddenRowids, mayReferTo } from '../load/rowids.ts';
@@ -164,8 +164,9 @@ class Dump {
     const columns = await columnNames(connection, name);
     const stored = await columnNames(connection, shadow);
     const options = { rowid: 'id', signal: this.#session.signal };
-    for await (const row of literalRows(connection, shadow, stored, options))
-      this.#line(`${contentInsert(name, columns, stored, row)};`);
+    await forEachLiteralRow(connection, shadow, stored, options, (row) =>
+      this.#line(`${contentInsert(name, columns, stored, row)};`),
+    );
   }
 
   async #whyNotRebuilt(
@@ -191,9 +192,9 @@ class Dump {
       head += `(${columns.join(',')})`;
     }
     const { signal } = this.#session;
-    for await (const row of literalRows(this.#connection, name, columns, { rowid, signal })) {
-      this.#line(`${head} VALUES${row};`);
-    }
+    await forEachLiteralRow(this.#connection, name, columns, { rowid, signal }, (row) =>
+      this.#line(`${head} VALUES${row};`),
+    );
   }
 
   /** Returns a name under which the table's rowid can be selected; undefined for a WITHOUT ROWID table. */

@@ -8,27 +8,63 @@ import {
 import type { Queries } from './row-reader.ts';
 
 /*
- * SQLite stores any bytes as a string, and old files often contain Latin-1. The client decodes strings as UTF-8, which
- * would replace such bytes. A dump therefore reads strings as blobs, with a first byte that tells them from real blobs.
+ * SQLite stores any bytes as a string, and old files often contain Latin-1. The client decodes strings as UTF-8, and puts
+ * U+FFFD in place of such bytes. From the first row that has this character, a dump therefore reads strings as blobs,
+ * with a first byte that tells them from real blobs. That takes about twice as long.
  */
 
 const TEXT_MARK = 't';
+const REPLACEMENT = '\ufffd';
 
-/** Yields each row of a table as SQL, in parentheses. `columns` are quoted. The rows are in the order of `rowid`, if given. */
-export async function* literalRows(
+interface LiteralOptions {
+  /** The column that orders the rows. Without it, a second query might have another order, so only one is sent. */
+  readonly rowid?: string | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Calls `take` with each row of a table as SQL, in parentheses. `columns` are quoted. With `rowid`, the connection must be
+ * in a transaction, since the table may be read twice.
+ */
+export async function forEachLiteralRow(
   connection: Queries,
   table: string,
   columns: readonly string[],
-  {
-    rowid,
-    signal,
-  }: { readonly rowid?: string | undefined; readonly signal?: AbortSignal | undefined } = {},
-): AsyncGenerator<string> {
+  { rowid, signal }: LiteralOptions,
+  take: (row: string) => void,
+): Promise<void> {
   const order = rowid === undefined ? '' : ` ORDER BY ${rowid}`;
-  const select = `SELECT ${columns.map(exactColumn).join(',')} FROM ${quoteIdentifier(table)}${order}`;
-  for await (const row of connection.stream(select, [], { integers: 'bigint', signal })) {
-    yield `(${Array.from(row, exactLiteral).join(',')})`;
+  const read = (expression: (column: string) => string, skipped: number) => {
+    const list = columns.map((column, i) => `${expression(column)} AS v${i}`).join(',');
+    const select = `SELECT ${list} FROM ${quoteIdentifier(table)}${order} LIMIT -1 OFFSET ${skipped}`;
+    return connection.stream(select, [], { integers: 'bigint', signal });
+  };
+  let taken = 0;
+  if (rowid !== undefined) {
+    let isExact = true;
+    for await (const row of read(plainColumn, 0)) {
+      // Read on to the end, because leaving the loop would cancel the query, which can end its transaction.
+      if (!isExact) continue;
+      const literals = tuple(Object.values(row), sqlValue);
+      isExact = !literals.includes(REPLACEMENT);
+      if (!isExact) continue;
+      take(literals);
+      taken++;
+    }
+    if (isExact) return;
   }
+  for await (const row of read(exactColumn, taken)) take(tuple(Object.values(row), exactLiteral));
+}
+
+function tuple(values: readonly Value[], literal: (value: Value) => string): string {
+  let text = `(${literal(values[0])}`;
+  for (let i = 1; i < values.length; i++) text += `,${literal(values[i])}`;
+  return `${text})`;
+}
+
+/** Selects a column as it is. dqlite's protocol would cut a string at a NUL, so such a string counts as undecodable. */
+function plainColumn(column: string): string {
+  return `CASE WHEN typeof(${column}) = 'text' AND instr(${column}, char(0)) THEN '${REPLACEMENT}' ELSE ${column} END`;
 }
 
 /** Returns the expression that selects a column for `exactLiteral`. */

@@ -19,7 +19,7 @@ import {
 } from '../../../common/sql/index.ts';
 import type { ExternalIndex } from '../../../host/index.ts';
 import { contentInsert } from './content-rows.ts';
-import { literalRows } from './exact-values.ts';
+import { forEachLiteralRow } from './exact-values.ts';
 import { fts5Command, indexedRows } from './external-index.ts';
 import { loadIndex } from './load-index.ts';
 import { KeptRowids } from './rowids.ts';
@@ -155,7 +155,7 @@ export class VirtualTables {
       const table = `${name}_${suffix}`;
       const columns = (await columnNames(connection, table)).map(quoteIdentifier);
       const rows: string[] = [];
-      for await (const row of literalRows(connection, table, columns)) rows.push(row);
+      await forEachLiteralRow(connection, table, columns, {}, (row) => rows.push(row));
       await connection.execute(`DROP TABLE ${quoteIdentifier(table)}`);
       this.#created.delete(table);
       taken.set(suffix, rows);
