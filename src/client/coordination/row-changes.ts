@@ -36,6 +36,8 @@ const FIRST_ENTRY = `
   insert into ${ROW_LOG} (number, offset, name, columns) select ${NOW_MS} * 1000, 0, '', '[]'
   where not exists (select 1 from ${ROW_LOG})`;
 
+type Shape = Pick<LoggedChange, 'table' | 'columns'>;
+
 /** Turns on logging of changed rows for these tables. Returns the `after` for the changes that follow from now on. */
 export async function logRows(
   database: WatchedDatabase,
@@ -116,25 +118,31 @@ export function followRows(
     let names = await readNames();
     const tables = given.map((table) => names.stored(table));
     const shapes = new Set<string>();
-    const noteShape = async (table: string, row: object): Promise<void> => {
+    let last: Shape | undefined;
+    const noteShape = async (next: Shape): Promise<void> => {
       // A row with other columns than those before may be the first after a rename.
-      const shape = JSON.stringify([table, Object.keys(row)]);
+      const shape = JSON.stringify([next.table, next.columns]);
       if (!shapes.has(shape)) names = await readNames();
       shapes.add(shape);
+      last = next;
     };
-    async function* translated(
-      stored: Iterable<LoggedChange> | AsyncIterable<LoggedChange>,
-    ): AsyncGenerator<RowChange, void, undefined> {
-      for await (const { index, table, old, new: fresh } of stored) {
-        await noteShape(table, fresh ?? old ?? {});
-        const rows = { old: names.row(table, old), new: names.row(table, fresh) };
-        yield reportedChange({ index, table: names.nameOf(table, given), ...rows });
-      }
-    }
+    const mayBeNewShape = ({ table, columns }: Shape): boolean =>
+      table !== last?.table || columns !== last.columns;
+    const translated = ({ index, table, old, new: fresh }: LoggedChange): RowChange =>
+      reportedChange({
+        index,
+        table: names.nameOf(table, given),
+        old: names.row(table, old),
+        new: names.row(table, fresh),
+      });
     const session = reads.sessionAt(seen);
-    if (after === 0)
-      yield* translated(existingRows(session, names, tables, position.anchor, noteShape, signal));
-    else if (after !== undefined) {
+    if (after === 0) {
+      const existing = existingRows(session, names, tables, position.anchor, noteShape, signal);
+      for await (const change of existing) {
+        if (mayBeNewShape(change)) await noteShape(change);
+        yield translated(change);
+      }
+    } else if (after !== undefined) {
       position = await reads.retry(signal, () => positionAt(session, tables, { signal }, after));
     }
     const reader = new RowReader(reads, tables, position, (warning) =>
@@ -143,7 +151,10 @@ export function followRows(
     for (;;) {
       const page = await reader.next(seen, signal);
       seen = page.index;
-      yield* translated(page.changes);
+      for (const change of page.changes) {
+        if (mayBeNewShape(change)) await noteShape(change);
+        yield translated(change);
+      }
       // Wait for any write, not only for one that changes the pages of these tables: a row that is inserted and deleted
       // again, or updated to the same values, has entries too.
       if (!page.isFull) seen = await reads.changeAfter(seen, signal);
@@ -159,10 +170,10 @@ async function* existingRows(
   names: FeedNames,
   tables: readonly string[],
   index: number,
-  noteShape: (table: string, row: object) => Promise<void>,
+  noteShape: (shape: Shape) => Promise<void>,
   signal: AbortSignal,
-): AsyncGenerator<RowChange, void, undefined> {
-  let before: RowChange | undefined;
+): AsyncGenerator<LoggedChange, void, undefined> {
+  let before: LoggedChange | undefined;
   for (const wanted of tables) {
     // Report the table's name as the schema spells it, like later changes do, even if the caller used another case.
     const { name: table = wanted } =
@@ -170,10 +181,12 @@ async function* existingRows(
     const all = `select * from ${quoteIdentifier(names.nameOf(table, []))}`;
     // A new shape needs a query. During their scans, listeners could take all reader connections and wait for another.
     const sample = await session.first(all, [], { ...PLAIN, signal });
-    if (sample !== undefined) await noteShape(table, sample);
+    if (sample !== undefined) await noteShape({ table, columns: Object.keys(sample) });
+    let columns: readonly string[] | undefined;
     for await (const row of session.stream(all, [], { ...PLAIN, signal })) {
       if (before !== undefined) yield before;
-      before = { index: 0, table, old: null, new: row };
+      columns ??= Object.keys(row);
+      before = { index: 0, table, columns, old: null, new: row };
     }
   }
   if (before !== undefined) yield { ...before, index };
