@@ -38,16 +38,16 @@ test('the status does not say that writes work under a leader whose disk has sta
   expect(verdict.summary).toMatch(/^THE LEADER IS NOT HEALTHY/);
 });
 
-test('a member of an earlier release is judged by what the leader sees', () => {
+test('a member that reports no evidence is judged by what the leader sees', () => {
   const [two, three] = stateOf(1n).followers;
   const followers = [
     { ...two, ...evidence() },
     { ...three, ...evidence({ caughtUpAgeMs: 8_000 }) },
   ];
-  const earlier = { health: undefined };
-  const { members, warnings } = assessed({ followers }, earlier, earlier);
+  const unknown = { health: undefined };
+  const { members, warnings } = assessed({ followers }, unknown, unknown);
   expect(warnings).toEqual([]);
-  expect(assessed(earlier, earlier, {}).warnings.join()).toContain(
+  expect(assessed(unknown, unknown, {}).warnings.join()).toContain(
     ':9001, 127.0.0.1:9002, because',
   );
   expect(members.map(({ stores }) => stores)).toEqual([true, true, false]);

@@ -21,11 +21,12 @@ type Asked = Pick<Member, 'address'> & Partial<Pick<Member, 'id'>>;
  * process of an old release must not keep the nodes of an upgraded cluster from restarting.
  */
 export async function isFirstStartOfRelease(disk: Disk): Promise<boolean> {
-  return (await readText(disk, RELEASE_FILE)) !== RELEASE_TEXT;
+  return (await readText(disk, RELEASE_FILE).catch(() => undefined)) !== RELEASE_TEXT;
 }
 
+/** Never rejects, since a node must also start on a full disk. Without a readable file, the next start checks again. */
 export function recordRelease(disk: Disk): Promise<void> {
-  return replaceText(disk, RELEASE_FILE, RELEASE_TEXT);
+  return replaceText(disk, RELEASE_FILE, RELEASE_TEXT).catch(() => undefined);
 }
 
 /**

@@ -10,7 +10,7 @@ function progress(...states: (LogDowngradeState | undefined)[]) {
   return assessCluster({ members: MEMBERS, answers }).logDowngrade;
 }
 
-test('a downgrade is done only when each member says so, or runs an earlier release', () => {
+test('a downgrade is done only when each member says so, or has nothing to convert', () => {
   expect(progress('off', 'off', undefined)).toBeUndefined();
   expect(progress('done', 'done', undefined)).toEqual({ done: true, waitingFor: [] });
   expect(progress('pending', 'off')).toEqual({

@@ -97,7 +97,7 @@ describe('a client that cannot reach the leader', () => {
     const cluster = await RelayingCluster.started({ older: [1n] });
     const { db } = cluster.behindGateway('app', [2n]);
     await expect(cluster.until(db.first('SELECT 1', [], { timeoutMs: 8_000 }))).rejects.toThrow(
-      /10.0.0.2:9000 cannot relay to 10.0.0.1:9000: it runs C dqlite, or a release of Quorate without relays/,
+      /10.0.0.2:9000 cannot relay to 10.0.0.1:9000: it runs C dqlite, or takes no relayed connections/,
     );
   });
 

@@ -22,7 +22,7 @@ export interface RelayHandshake {
   readonly signal?: AbortSignal | undefined;
 }
 
-export const CANNOT_RELAY = 'it runs C dqlite, or a release of Quorate without relays';
+export const CANNOT_RELAY = 'it runs C dqlite, or takes no relayed connections';
 
 /**
  * Sends Hello and then the request on a new connection, and resolves to the id of the node that has accepted it. That
