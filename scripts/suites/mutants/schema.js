@@ -59,8 +59,8 @@ export const schema = [
       ],
       [
         'core/machine/writer/migrations/migration-attempts.ts',
-        'readiness(store, program, effective, presence, attemptsMax, ignored)',
-        `readiness(store, program, effective, attemptsMax > ATTEMPTS_MAX ? {
+        'readiness(store, situation, program, effective, presence, attemptsMax, ignored)',
+        `readiness(store, situation, program, effective, attemptsMax > ATTEMPTS_MAX ? {
       ...participants.presence(),
       members: new Map<string, string>(),
       silentMs: () => Number.POSITIVE_INFINITY,

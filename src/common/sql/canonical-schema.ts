@@ -1,3 +1,4 @@
+import { BoundedCache } from '../base/index.ts';
 import { foldCase } from './names.ts';
 import { type Piece, piecesOf } from './tokenizer.ts';
 
@@ -21,10 +22,21 @@ export type SchemaRow = readonly [type: string, name: string, table: string, sql
  */
 export function canonicalSchema(rows: readonly SchemaRow[]): string {
   const lines = rows.map(([type, name, table, sql]) => {
-    const definition = Array.from(piecesOf(sql), normalized).join(' ');
-    return `${type} ${canonicalName(name)} ${canonicalName(table)} ${definition}`;
+    return `${type} ${canonicalName(name)} ${canonicalName(table)} ${canonicalDefinition(sql)}`;
   });
   return lines.sort().join('\n');
+}
+
+const REMEMBERED_CHARACTERS = 1_000_000;
+/** Each migration needs the text of the whole schema, of which it changes little. */
+const definitions = new BoundedCache<string, string>(REMEMBERED_CHARACTERS);
+
+function canonicalDefinition(sql: string): string {
+  const known = definitions.get(sql);
+  if (known !== undefined) return known;
+  const definition = Array.from(piecesOf(sql), normalized).join(' ');
+  definitions.set(sql, definition, sql.length);
+  return definition;
 }
 
 function normalized({ kind, text }: Piece): string {

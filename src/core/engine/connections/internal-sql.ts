@@ -85,7 +85,9 @@ export function inSavepoint<T>({ connection }: InternalSql, experiment: () => T)
 }
 
 export function rowOf(statement: Statement): Value[] {
-  return Array.from({ length: statement.columnCount }, (_, i) => statement.value(i));
+  const row: Value[] = [];
+  for (let i = 0; i < statement.columnCount; i++) row.push(statement.value(i));
+  return row;
 }
 
 /** Returns the value if it is text, and '' otherwise. */

@@ -10,6 +10,7 @@ import {
   type Program,
   pending,
   type SchemaState,
+  type Situation,
   type Wait,
   waitsOf,
   waitText,
@@ -37,6 +38,7 @@ const CODES: Readonly<Record<Wait['obstacle'], string>> = {
  */
 export function readiness(
   store: SchemaStore,
+  situation: Situation,
   program: Program,
   entry: ManifestEntry,
   presence: Presence,
@@ -53,7 +55,7 @@ export function readiness(
   // An earlier contract may drop an index or a view of the old columns, so a column change ends only after those.
   const [first = entry] = changeOfStep({ store, entry }, 'drop') ? pending(program, state) : [];
   if (first.name !== entry.name) throw outOfOrder(entry, `${first.name} must be applied first`);
-  const waits = waitsOf(store.situation(), entry, presence, attemptsMax);
+  const waits = waitsOf(situation, entry, presence, attemptsMax);
   const wait = waits.find(({ obstacle }) => !ignored.includes(obstacle));
   if (wait === undefined) return 'ready';
   throw wait.obstacle === 'drift' ? driftError(store, waitText(wait)) : waitError(wait);

@@ -33,9 +33,8 @@ export function* lostObjects(
   }
   // Statements work without an ordinary index, unless they name it or its key. The check of statements finds those.
   const dropped = before.objects.filter((each) => {
-    const isNeeded =
-      each.type === 'index' ? isVectorDefinition(each.definition) : each.type !== 'table';
-    return isNeeded && after.find(each) === undefined;
+    if (after.find(each) !== undefined) return false;
+    return each.type === 'index' ? isVectorDefinition(each.definition) : each.type !== 'table';
   });
   // The directive repeats the old definitions, at the end of the migration.
   const also = tracker.renames.length > 0 ? '; for that, move the renames into a later file' : '';
