@@ -2,10 +2,11 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { quoteIdentifier } from '../../src/common/sql/index.ts';
 import * as current from '../../src/index.ts';
 import { IS_FULL_RUN } from '../support/full-run.ts';
+import { compareWithReplay } from '../support/migrations/test-databases.ts';
 import { freePort } from '../support/processes/processes.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
 import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
@@ -97,5 +98,16 @@ describe.skipIf(HISTORIES === '')('the histories in QUORATE_HISTORIES', () => {
     });
     const lenient = await compare(application, program.manifest.entries.at(-1)?.name);
     expect(lenient.refusal).toBeUndefined();
+  });
+});
+
+describe.skipIf(HISTORIES === '')("a test's database", () => {
+  test.each(APPLICATIONS)('of %s is what a replay gives', async (application) => {
+    onTestFinished(() => void vi.unstubAllEnvs().restoreAllMocks());
+    const migrations = join(HISTORIES, application);
+    const { program } = await current.migrationsFromFolder(migrations, { gaps: true });
+    const lenientUntil = program.manifest.entries.at(-1)?.name;
+    const outcome = await compareWithReplay({ name: 'app', migrations, gaps: true, lenientUntil });
+    expect(outcome).not.toBe('refused');
   });
 });

@@ -35,7 +35,7 @@ export async function startInline(
   network: Network,
   veto?: BootstrapVeto,
 ): Promise<NodeServerHandle> {
-  const { temporary, memoryBytes, limits } = options;
+  const { temporary, memoryBytes, limits, onTimeUsed } = options;
   // In-memory test nodes allow long statements: all members share this thread, so none can start an election.
   const statementMs = temporary
     ? TEMPORARY_STATEMENT_MS
@@ -46,7 +46,7 @@ export async function startInline(
   const startSql = (): SqlSide => {
     const [machinePort, machineEnd] = localPorts<ToMachine, FromMachine>();
     const [readerPort, readerEnd] = localPorts<ToReader, FromReader>();
-    const shared = { ...engineOptions(sqlite), limits, statementMs };
+    const shared = { ...engineOptions(sqlite), limits, statementMs, onTimeUsed };
     const pageFile = new PageFileReader(options);
     const writer = new Machine({
       ...shared,

@@ -21,6 +21,7 @@ import type { WatchingNode } from '../running-node.ts';
 import { variablesOf } from '../variables/cluster-variables.ts';
 import { logSinkOf } from '../variables/node-variables.ts';
 import { endAfterFailure } from './failed-node.ts';
+import type { MigratedImages } from './migrated-images.ts';
 
 const RETRY_MS = 100;
 
@@ -33,6 +34,8 @@ export const log: Logger = (level, message, fields) => {
 /** The one node or client behind all calls of `openDatabase` in a process. */
 export interface ProcessCluster extends Pick<CheckedInstance, 'whyUnavailable'> {
   readonly isDevelopment?: boolean;
+  /** Only the temporary node of tests has these. */
+  readonly images?: MigratedImages;
   database(name: string, options: DatabaseOptions): Database;
   /** Resolves once the cluster answers, however long that takes. Throws errors that waiting does not solve. */
   reached(database: Database): Promise<void>;

@@ -12,6 +12,8 @@ export interface EngineOptions {
   readonly clock: Pick<Clock, 'wallMs'>;
   /** The zone of statements whose context has none. Default: that of `Date`. */
   readonly timeZone?: TimeZone | undefined;
+  /** Called whenever SQL uses the current time or a time zone. */
+  readonly onTimeUsed?: (() => void) | undefined;
   /** Source of randomness for SQLite's random(), randomblob() and randomly chosen row ids. */
   readonly random: Random;
   /** Creates a file for SQLite's journals and temporary data when they outgrow memory. Default: keep all in memory. */

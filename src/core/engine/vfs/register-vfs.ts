@@ -20,7 +20,7 @@ export interface VfsDirectory {
 /** Registers the default VFS, from which SQLite also seeds random(). SQLite's own VFS uses only the time in seconds. */
 export function registerVfs(
   library: SqliteLibrary,
-  { clock, random }: EngineOptions,
+  { clock, random, onTimeUsed }: EngineOptions,
   directory: VfsDirectory,
 ): void {
   // The functions of the sqlite3_vfs struct in their order, from xOpen to xCurrentTimeInt64.
@@ -59,6 +59,7 @@ export function registerVfs(
     0,
     0,
     library.guardedFunction('iii', (_vfs, out) => {
+      onTimeUsed?.();
       const milliseconds = Math.floor(clock.wallMs()) + JULIAN_EPOCH_MS;
       library.buffer.writeBigInt64LE(BigInt(milliseconds), out);
       return SQLITE.OK;

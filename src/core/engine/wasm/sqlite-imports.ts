@@ -74,6 +74,7 @@ export function sqliteImports(
   };
   env._tzset_js = () => undefined;
   env._localtime_js = (seconds: bigint, at: number) => {
+    options.onTimeUsed?.();
     writeLocalTime(new Int32Array(memory.buffer, at, 10), Number(seconds) * 1000, timeZone());
   };
   wasi.clock_time_get = (_clock: number, _precision: bigint, at: number) => {
