@@ -7,7 +7,7 @@ import { dryRunRequest, requestDryRun } from '../inspect/dry-run-request.ts';
 import type { SchemaClient } from '../schema-client.ts';
 import type { Step } from '../steps.ts';
 
-/* A leader of 0.8.0 lets any migration overtake a contract. This file goes when 0.8.0 is no longer the previous release. */
+/* A leader of 0.8.0 lets any migration overtake a contract. Delete this in 0.10.0. */
 
 /**
  * Throws MIGRATION_BLOCKED if the leader would let a migration overtake a contract that may change its rows. The

@@ -177,7 +177,7 @@ export class VectorSearch {
       // Of a function's error, SQLite passes on only the text.
       if (!(error instanceof SqlError) || !error.message.startsWith('vector_distance:'))
         throw error;
-      // Older versions could store a vector of another length. Skipping its row would hide the row silently.
+      // A stored row may have a vector of another length. Skipping its row would hide the row silently.
       const rows = `${column} is not null and length(vector32(${column})) <> ${4 * dimensions}`;
       throw new SqlError(
         `vector index(search): the table ${table} contains vectors that do not have ${dimensions} dimensions; update or delete the rows where ${rows}`,

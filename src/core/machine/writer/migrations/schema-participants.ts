@@ -132,7 +132,7 @@ export class SchemaParticipants {
       members: members.known,
       templates: this.templatesToShow(database, rights),
       followsContracts: true,
-      // A client of 0.8.0 looks for these two.
+      // A client of 0.8.0 looks for these two. Delete this in 0.10.0.
       judges: true,
       runsOnline: true,
     };
