@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Deployments, inPlain, rowsOf } from '../../test/support/migrations/advice/deployments.ts';
 import { FORMS } from '../../test/support/migrations/advice/forms.ts';
 import { story } from '../../test/support/migrations/copies.ts';
@@ -88,44 +88,31 @@ const FAMILY = `create table p (id integer primary key); insert into p values (1
 const REBUILD = `create table fresh (id integer primary key); insert into fresh select * from p;
   drop table p; alter table fresh rename to p;`;
 
-test.each(['function', 'batch', 'script'])(
-  'a migration (%s) may put saved rows back, after more rebuilds than it has attempts',
-  (form) =>
+describe.each(['function', 'batch', 'script'])('a migration (%s)', (form) => {
+  test.each([
+    [
+      'puts saved rows back',
+      `create table saved as select * from c; ${REBUILD} insert into c select * from saved; drop table saved`,
+      'c',
+    ],
+    ['generates unique referring rows again', `${REBUILD} insert into c select id, id from p`, 'p'],
+  ])('that %s after a rebuild is refused, and its remedy works', (_, sql, emptied) =>
     story(
       6,
       async (world) => {
-        const rebuild = `create table saved as select * from c; ${REBUILD}
-          insert into c select * from saved; drop table saved;`.repeat(4);
-        const entries = [
-          sqlMigration('1_tables', FAMILY),
-          FORMS[form]('2_rebuild', 'breaking', rebuild),
-        ];
         const app = new Deployments(world, 'app');
-        expect(await app.run(entries)).toBeUndefined();
+        const run = (each: string): ReturnType<Deployments['run']> =>
+          app.run([sqlMigration('1_tables', FAMILY), FORMS[form]('2_rebuild', 'breaking', each)]);
+        expect((await run(sql))?.message).toContain(`put DELETE FROM ${emptied} `);
+        expect(
+          await run(sql.replace('drop table p', `delete from ${emptied}; drop table p`)),
+        ).toBeUndefined();
         expect(await app.rows()).toEqual(inPlain([FAMILY], rowsOf));
       },
       ONE_NODE,
     ),
-);
-
-test.each(['function', 'batch', 'script'])(
-  'a migration (%s) may generate unique referring rows again after a rebuild',
-  (form) =>
-    story(
-      7,
-      async (world) => {
-        const sql = `${REBUILD} insert into c select id, id from p`;
-        const app = new Deployments(world, 'app');
-        const entries = [
-          sqlMigration('1_tables', FAMILY),
-          FORMS[form]('2_rebuild', 'breaking', sql),
-        ];
-        expect(await app.run(entries)).toBeUndefined();
-        expect(await app.rows()).toEqual(inPlain([FAMILY], rowsOf));
-      },
-      ONE_NODE,
-    ),
-);
+  );
+});
 
 test.each(['SQL', 'function'])('a migration (%s) that fails a check is rolled back', (form) =>
   story(
