@@ -36,7 +36,7 @@ export class Project {
 
   /** Copies Quorate, so that it finds the project's ORM. Links the packages of the checkout, and installs all others. */
   async #install(packages: readonly string[]): Promise<void> {
-    const linked = ['aws4fetch', 'drizzle-orm', 'knex', 'kysely', 'ws', 'yaml'];
+    const linked = ['aws4fetch', 'drizzle-orm', 'knex', 'kysely', 'ws'];
     const others = packages.filter((each) => !linked.includes(each.split('@')[0]));
     if (others.length > 0) {
       const installed = await installPackages(this.directory, ['--ignore-scripts', ...others]);
