@@ -1,7 +1,6 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { quoteIdentifier } from '../../src/common/sql/index.ts';
 import * as current from '../../src/index.ts';
@@ -16,6 +15,7 @@ const HISTORIES = process.env.QUORATE_HISTORIES ?? '';
 const APPLICATIONS =
   HISTORIES === '' ? [] : readdirSync(HISTORIES).slice(0, IS_FULL_RUN ? undefined : 2);
 const OBJECTS = `select type, name, sql from sqlite_schema where name not glob '*__quorate_*' order by name`;
+const HISTORY = 'select ns, version, name, checksum from __quorate_schema_history order by 1, 2';
 
 interface Version {
   readonly library: typeof current;
@@ -26,9 +26,11 @@ interface Outcome {
   /** The code of the error that has stopped the migrations. */
   readonly refusal: string | undefined;
   readonly objects: readonly object[];
+  /** The applied migrations, with their checksums. */
+  readonly history: readonly object[];
 }
 
-/** Builds a new database from an application's migrations, and returns its schema and rows. */
+/** Builds a new database from an application's migrations, and returns its schema, rows and history. */
 async function build(
   { library, node }: Version,
   application: string,
@@ -56,7 +58,7 @@ async function build(
       rows: rows.map((row) => ({ ...row, updatedAt: typeof row.updatedAt })),
     });
   }
-  return { refusal: failure?.code, objects };
+  return { refusal: failure?.code, objects, history: await db.query(HISTORY) };
 }
 
 describe.skipIf(HISTORIES === '')('the histories in QUORATE_HISTORIES', () => {
@@ -64,10 +66,7 @@ describe.skipIf(HISTORIES === '')('the histories in QUORATE_HISTORIES', () => {
   const versions: Version[] = [];
 
   beforeAll(async () => {
-    await buildRelease(PREVIOUS_RELEASE, join(root, 'release'));
-    const earlier: typeof current = await import(
-      pathToFileURL(join(root, 'release/dist/app/quorate.js')).href
-    );
+    const { library: earlier } = await buildRelease(PREVIOUS_RELEASE, join(root, 'release'));
     for (const [i, library] of [earlier, current].entries()) {
       const address = `127.0.0.1:${await freePort()}`;
       const node = await library.startNode({

@@ -1,20 +1,14 @@
 // A node of release 0.8.0 cannot be asked to check a Date, so a newer client must not ask it.
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
-import type * as quorate from '../../dist/index.js';
 import { connect } from '../../dist/index.js';
 import { directoryForTest } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_0_8 } from './earlier-releases.ts';
+import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
 
 const AT = new Date('2027-03-01T09:00:00Z');
 const INSERT = 'insert into booking (starts) values (?)';
 
 test('a node of release 0.8.0 takes a Date in every kind of request', async () => {
-  const directory = directoryForTest('older');
-  await buildRelease(RELEASE_0_8, directory);
-  const entry = pathToFileURL(join(directory, 'dist/app/quorate.js'));
-  const older: typeof quorate = await import(entry.href);
+  const { library: older } = await buildRelease(PREVIOUS_RELEASE, directoryForTest('older'));
   await using node = await older.startNode({ temporary: true });
   await using db = connect({ servers: [node.address], database: 'app' });
   await db.execute('create table booking (starts text)');

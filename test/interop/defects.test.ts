@@ -2,15 +2,15 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import * as current from '../../dist/index.js';
+import * as current from '../../src/index.ts';
 import { copyWithDefects, DEFECT } from '../support/processes/defective-package.ts';
 import { votersAmong } from '../support/processes/members.ts';
 import { freeAddress, quorate } from '../support/processes/processes.ts';
 import { Program } from '../support/processes/program.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_0_7 } from './earlier-releases.ts';
+import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
 
-/* Real nodes with planted defects, and the clients of this release and of 0.7.0 (M40). */
+/* Real nodes with planted defects, and the clients of this and the previous release (M40). */
 
 type Library = typeof current;
 type Database = current.Database;
@@ -20,6 +20,7 @@ const defective = join(root, 'defective');
 const servers = [await freeAddress(), await freeAddress(), await freeAddress()];
 const nodes: Program[] = [];
 const libraries: Record<string, Library> = { 'this release': current };
+const CLIENTS = ['this release', 'previous release'];
 const load = (folder: string): Promise<Library> =>
   import(pathToFileURL(join(folder, 'dist/app/quorate.js')).href);
 
@@ -65,8 +66,11 @@ async function expectIntact(db: Database, stoppedNodes: number): Promise<void> {
 
 beforeAll(async () => {
   copyWithDefects(defective);
-  await Promise.all([buildRelease(RELEASE_0_7, join(root, 'release')), heal()]);
-  libraries['0.7.0'] = await load(join(root, 'release'));
+  const [previous] = await Promise.all([
+    buildRelease(PREVIOUS_RELEASE, join(root, 'release')),
+    heal(),
+  ]);
+  libraries['previous release'] = previous.library;
   await using db = current.connect({ servers, database: 'app' });
   await db.execute('CREATE TABLE item (content)', [], { key: 'item' });
   await db.execute('CREATE TABLE note (text)', [], { key: 'note' });
@@ -80,7 +84,7 @@ afterEach(async () => {
 
 afterAll(() => Program.killAll());
 
-describe.each(['this release', '0.7.0'])('with the client of %s', (name) => {
+describe.each(CLIENTS)('with the client of %s', (name) => {
   test.each([DEFECT.callback, DEFECT.trap])('%s costs one statement', async (defect) => {
     const db = open(libraries[name]);
     const query = `SELECT hex(randomblob(2000)) FROM sqlite_schema ${defect}`;
@@ -174,14 +178,13 @@ describe.each(['sql', 'function'] as const)('a migration (%s) that stops its nod
     return Promise.resolve(db.schema?.ready()).catch((error) => error);
   }
 
-  test.each(['this release', '0.7.0'])('is not sent to the next one by %s', async (release) => {
+  test.each(CLIENTS)('is not sent to the next one by %s', async (release) => {
     const message = expect.stringMatching(/has stopped the leader.*quorate migrate repair 0002/);
     const stuck = expect.objectContaining({ code: 'MIGRATION_STUCK', message });
     const instance = (): Promise<unknown> =>
       start(libraries[release], `${kind}-${release.replace(' ', '-')}`);
     const errors = await Promise.all([instance(), instance(), instance()]);
-    // In 0.7.0, the instance that ran the function reports what the function has thrown.
-    if (release !== '0.7.0' || kind === 'sql') expect(errors).toEqual([stuck, stuck, stuck]);
+    expect(errors).toEqual([stuck, stuck, stuck]);
     expect(await instance()).toEqual(stuck);
     await expectIntact(open(current), 1);
   });

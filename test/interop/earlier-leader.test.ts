@@ -1,18 +1,14 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { startNode } from '../../src/index.ts';
 import { freePort, NodeProcess } from '../support/processes/processes.ts';
-import { expectOrdinaryTransactions } from './concurrent-fallback.ts';
-import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
+import { directoryForTest } from '../support/temporary-directory.ts';
+import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
 
-it('a transaction moves from the thread of an application to a leader of an earlier version, and a concurrent one takes the lock', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'quorate-earlier-leader-'));
-  onTestFinished(() => rmSync(root, { recursive: true, force: true }));
-  await buildRelease(RELEASE_2, join(root, 'earlier'));
+it('a transaction moves from the thread of an application to a leader of the previous release', async () => {
+  const root = directoryForTest('earlier-leader');
+  const { program } = await buildRelease(PREVIOUS_RELEASE, join(root, 'earlier'));
   const port = await freePort();
-  const program = join(root, 'earlier', 'bin', 'quorate.js');
   const leader = NodeProcess.inPlace(port, join(root, 'leader'), [], program);
   onTestFinished(async () => {
     await leader.stop('SIGKILL');
@@ -30,13 +26,10 @@ it('a transaction moves from the thread of an application to a leader of an earl
   const db = node.database('app', { rows: 'plain' });
   await db.execute('create table note (text)');
 
-  // The earlier version answers the move with a row of its own, which is neither a grant nor a result.
   const rows = await db.transaction(async (tx) => {
     await tx.execute("insert into note values ('short')");
     return tx.query('select length(?) as length', ['x'.repeat(100_000)]);
   });
   expect(rows).toEqual([{ length: 100_000 }]);
   expect(await db.query('select * from note')).toEqual([{ text: 'short' }]);
-
-  await expectOrdinaryTransactions(node.database('app'));
 });

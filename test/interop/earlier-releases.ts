@@ -13,58 +13,48 @@ import { rename } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { ignore } from '../../src/common/base/index.ts';
+import type * as quorate from '../../src/index.ts';
 import { runCommand } from '../support/processes/processes.ts';
 
-/** The commit whose formats and protocols are version 1. */
-export const RELEASE_1 = 'afbc95b';
-/** A later commit, which renames a column in three steps and records changed rows with triggers. */
-export const RELEASE_2 = '1076d65c';
-/** The last build of version 0.1.0. */
-export const BUILD_6 = '86e31e1d';
-/** Version 0.2.0, the first that writes log format 2. */
-export const RELEASE_0_2 = 'c983f073';
-/** Version 0.3.0. */
-export const RELEASE_0_3 = 'b82be002';
-/** Version 0.4.0. */
-export const RELEASE_0_4 = '9a9cb9a2';
-/** Version 0.5.0, the last whose leaders send no log to replicas. */
-export const RELEASE_0_5 = '82eb4eff';
-/** Version 0.6.0, whose leaders dial their replicas. */
-export const RELEASE_0_6 = '3b6085a2';
-/** Version 0.7.0, whose client repeats a write with an idempotency key after any error. */
-export const RELEASE_0_7 = '287a2d50';
-/** Version 0.8.0. */
-export const RELEASE_0_8 = '5717f95a';
+/** The name and the commit of every release, oldest first. Each has samples in `testdata/releases`. */
+export const RELEASES = {
+  '0.1.0-build-1': 'afbc95b',
+  '0.1.0-build-2': '3a6550a',
+  '0.1.0-build-3': '7972d717',
+  '0.1.0-build-4': '1076d65c',
+  '0.1.0-build-5': '914cc468',
+  '0.1.0-build-6': '86e31e1d',
+  '0.2.0': 'c983f073',
+  '0.3.0': 'b82be002',
+  '0.4.0': '9a9cb9a2',
+  '0.5.0': '82eb4eff',
+  '0.6.0': '3b6085a2',
+  '0.7.0': '287a2d50',
+  '0.8.0': '5717f95a',
+} as const;
 
-export interface Release {
-  readonly commit: string;
-  readonly hasScheduledBackups: boolean;
-  readonly hasEncryption: boolean;
-  /** The latest format of the Raft log that it knows. */
-  readonly logFormat: 1 | 2;
+export type ReleaseName = keyof typeof RELEASES;
+
+export const RELEASE_NAMES = Object.keys(RELEASES) as ReleaseName[];
+
+/** The commit of the newest release. Tests build no other. */
+export const PREVIOUS_RELEASE = RELEASES[RELEASE_NAMES[RELEASE_NAMES.length - 1]];
+
+/** Whether `release` is `first`, or a later one. */
+export function isSince(release: ReleaseName, first: ReleaseName): boolean {
+  return RELEASE_NAMES.indexOf(release) >= RELEASE_NAMES.indexOf(first);
 }
 
-/** Every released commit, oldest first. `released-commits.test.ts` upgrades from each. */
-export const RELEASES: readonly Release[] = [
-  { commit: RELEASE_1, hasScheduledBackups: false, hasEncryption: false, logFormat: 1 },
-  { commit: '3a6550a', hasScheduledBackups: true, hasEncryption: false, logFormat: 1 },
-  { commit: '7972d717', hasScheduledBackups: true, hasEncryption: false, logFormat: 1 },
-  { commit: RELEASE_2, hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
-  { commit: '914cc468', hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
-  { commit: BUILD_6, hasScheduledBackups: true, hasEncryption: true, logFormat: 1 },
-  { commit: RELEASE_0_2, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
-  { commit: RELEASE_0_3, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
-  { commit: RELEASE_0_4, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
-  { commit: RELEASE_0_5, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
-  { commit: RELEASE_0_6, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
-  { commit: RELEASE_0_7, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
-  { commit: RELEASE_0_8, hasScheduledBackups: true, hasEncryption: true, logFormat: 2 },
-];
-
-/** The commit of the newest release. */
-export const PREVIOUS_RELEASE = RELEASES[RELEASES.length - 1].commit;
+/** A release that is ready to run. */
+export interface BuiltRelease {
+  /** The path of its command line. */
+  readonly program: string;
+  /** The path of its `quorate/register`. */
+  readonly register: string;
+  readonly library: typeof quorate;
+}
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
 const CACHE = join(CHECKOUT, 'build', 'releases');
@@ -74,16 +64,21 @@ const SOURCES = ['package.json', 'tsconfig.json', 'NOTICE', 'bin', 'scripts', 's
 const KEPT = ['package.json', 'bin', 'dist/app', 'dist/dashboard', 'dist/sqlite'];
 
 /**
- * Puts the build of an earlier release into `directory`. Its program is then `bin/quorate.js` and its library
- * `dist/app/quorate.js`. Each release is built once, from the history of this checkout. Throws where that is cut off.
+ * Puts the build of an earlier release into `directory`. Each release is built once, from the history of this checkout.
+ * Throws where that is cut off.
  */
-export async function buildRelease(commit: string, directory: string): Promise<void> {
+export async function buildRelease(commit: string, directory: string): Promise<BuiltRelease> {
   // A release is built with the packages of this checkout, so other packages need another build.
   const packages = createHash('sha256').update(readFileSync(join(CHECKOUT, 'package-lock.json')));
   const cached = join(CACHE, `${commit}-${packages.digest('hex').slice(0, 8)}`);
   if (!existsSync(cached)) await buildIntoCache(commit, cached);
   cpSync(cached, directory, { recursive: true });
   symlinkSync(join(CHECKOUT, 'node_modules'), join(directory, 'node_modules'));
+  return {
+    program: join(directory, 'bin/quorate.js'),
+    register: join(directory, 'dist/app/quorate-register.cjs'),
+    library: await import(pathToFileURL(join(directory, 'dist/app/quorate.js')).href),
+  };
 }
 
 async function buildIntoCache(commit: string, cached: string): Promise<void> {
@@ -121,7 +116,8 @@ async function build(commit: string, directory: string): Promise<void> {
   }
 }
 
-async function succeed(command: readonly string[]): Promise<void> {
+/** Runs a program, and throws its output if it fails. */
+export async function succeed(command: readonly string[]): Promise<void> {
   const options = { env: { PATH: process.env.PATH }, limitMs: 240_000 };
   const { code, output } = await runCommand(command, options);
   if (code !== 0) throw new Error(`${command.join(' ')} ended with ${code}:\n${output}`);

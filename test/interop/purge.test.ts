@@ -9,7 +9,6 @@ import {
   stopAll,
 } from '../support/processes/program.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
 import { buildCNode, interoperabilityRequired } from './peers.ts';
 
 const root = directoryForFile('purge-members');
@@ -26,35 +25,24 @@ async function startWithData(name: string) {
   return node;
 }
 
-/** Adds a member that cannot purge, and checks that the command refuses before it changes anything. */
-async function expectRefusal(name: string, other: NodeProcess, reason: string): Promise<void> {
-  const node = await startWithData(name);
+it('a purge is refused beside a C node, before it changes anything', async ({ skip }) => {
+  const program = join(root, 'c-node');
+  const missing = await buildCNode(program);
+  if (missing !== undefined && !interoperabilityRequired) skip(missing);
+  mkdirSync(join(root, 'c'));
+  const other = NodeProcess.c(program, 2, await freePort(), join(root, 'c'));
+  const node = await startWithData('beside-c');
   onTestFinished(async () => void (await other.stop('SIGKILL')));
   await other.start();
   await node.cluster.add(2n, other.address);
   await node.cluster.assign(2n, 'stand-by');
   const { code, stdout, stderr } = await quorateInProcess(purgeCommand(node.address));
   expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
-  expect(stderr).toContain(`${other.address} ${reason}, so it cannot purge its data directory`);
+  expect(stderr).toContain(
+    `${other.address} runs C dqlite rather than Quorate, so it cannot purge its data directory`,
+  );
   expect(await node.cluster.databases('app')).toEqual(['app']);
   expect(await node.cluster.tokens.list()).toHaveLength(1);
-}
-
-it('a purge is refused beside a member of an earlier release', async () => {
-  await buildRelease(RELEASE_2, join(root, 'earlier'));
-  const program = join(root, 'earlier', 'bin', 'quorate.js');
-  const flags = ['--start', 'wait', '--id', '2', '--roles', 'manual'];
-  const other = NodeProcess.inPlace(await freePort(), join(root, 'old'), flags, program);
-  await expectRefusal('beside-old', other, 'runs an older release of Quorate');
-});
-
-it('a purge is refused beside a C node', async ({ skip }) => {
-  const program = join(root, 'c-node');
-  const missing = await buildCNode(program);
-  if (missing !== undefined && !interoperabilityRequired) skip(missing);
-  mkdirSync(join(root, 'c'));
-  const other = NodeProcess.c(program, 2, await freePort(), join(root, 'c'));
-  await expectRefusal('beside-c', other, 'runs C dqlite rather than Quorate');
 });
 
 it('a purge does not end while a spare has an old replica', async () => {

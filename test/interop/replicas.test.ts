@@ -8,12 +8,11 @@ import {
   type ReplicaOptions,
   startNode,
 } from '../../dist/index.js';
-import { IS_FULL_RUN } from '../support/full-run.ts';
 import { lead, votersAmong } from '../support/processes/members.ts';
 import { eventually, freeAddress, freePort, NodeProcess } from '../support/processes/processes.ts';
 import { SOON, untilForwarding } from '../support/processes/replicas.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_0_5, RELEASE_0_6 } from './earlier-releases.ts';
+import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
 import { buildCNode, interoperabilityRequired } from './peers.ts';
 
 const root = directoryForFile('interop-replicas');
@@ -60,67 +59,16 @@ async function expectAgreement(replica: QuorateNode, client: Database): Promise<
   }
 }
 
-it('a replica forwards under 0.5.0, and follows whichever leader has been upgraded', async () => {
-  await buildRelease(RELEASE_0_5, join(root, 'earlier'));
-  const earlier = join(root, 'earlier/bin/quorate.js');
-  const ports = [await freePort(), await freePort(), await freePort()];
-  const peers = ports.map((port) => `127.0.0.1:${port}`);
-  const startMember = (at: number, program?: string) =>
-    start(
-      NodeProcess.inPlace(
-        ports[at],
-        join(root, `${at}`),
-        [...TIMERS, '--peers', peers.join()],
-        program,
-      ),
-    );
-  const first = await startReplica(peers);
-  // This client knows only the replica, and connects before that has found a leader.
-  await using early = connect({ servers: [first.address], database: 'app' });
-  await early.cluster.status(first.address);
-  const members = await Promise.all([0, 1, 2].map((at) => startMember(at, earlier)));
-  await votersAmong(peers.join(), 3);
-  await using client = connect({ servers: peers, database: 'app' });
-  const upgrade = async (at: number): Promise<void> => {
-    expect(await members[at].stop()).toBe(0);
-    await startMember(at);
-    await votersAmong(peers.join(), 3);
-  };
-
-  await first.ready();
-  await untilForwarding(first, 'upgrade the members');
-  await expectAgreement(first, client);
-  await expectAgreement(first, early);
-
-  await upgrade(0);
-  await lead(client, peers[0]);
-  await first.ready({ local: true });
-  await expectAgreement(first, client);
-
-  await lead(client, peers[1]);
-  await expectAgreement(first, client);
-  await untilForwarding(first, 'upgrade the members');
-  expect(await client.cluster.members()).toHaveLength(3);
-  if (!IS_FULL_RUN) return;
-
-  for (const at of [1, 2]) {
-    await upgrade(at);
-    await expectAgreement(first, client);
-  }
-  // The other order: this instance becomes a replica after the members were upgraded.
-  for (const replica of [first, await startReplica(peers)]) {
-    await replica.ready({ local: true });
-    await expectAgreement(replica, client);
-  }
-});
-
-it('replicas and leaders of 0.6.0 and of this release work in each combination', async () => {
-  await buildRelease(RELEASE_0_6, join(root, '0.6'));
-  const earlier = join(root, '0.6/bin/quorate.js');
+it('replicas and leaders of this and the previous release work in each combination', async () => {
+  const { program: earlier } = await buildRelease(PREVIOUS_RELEASE, join(root, 'earlier'));
   const ports = [await freePort(), await freePort(), await freePort()];
   const peers = ports.map((port) => `127.0.0.1:${port}`);
   const [oldLeader, newLeader] = peers;
   const flags = [...TIMERS, '--peers', peers.join()];
+  const listening = await startReplica(peers);
+  // This client knows only the replica, and connects before that has found a leader.
+  await using early = connect({ servers: [listening.address], database: 'app' });
+  await early.cluster.status(listening.address);
   await Promise.all(
     [earlier, undefined, earlier].map((program, at) =>
       start(NodeProcess.inPlace(ports[at], join(root, `mixed-${at}`), flags, program)),
@@ -133,30 +81,28 @@ it('replicas and leaders of 0.6.0 and of this release work in each combination',
   const oldReplica = await start(
     NodeProcess.inPlace(await freePort(), join(root, 'old-replica'), replicaFlags, earlier),
   );
-  const listening = await startReplica(peers);
   // Its address is that of a port mapping which leads nowhere.
   const hidden = await startReplica(peers, {
     address: await freeAddress(),
     bind: await freeAddress(),
   });
-  const expectToFollow = async (replicas: readonly QuorateNode[]): Promise<void> => {
+  const expectToFollow = async (): Promise<void> => {
     const { index, lastInsertRowid } = await client.execute('insert into t default values');
     const newest = (replica: QuorateNode) =>
       replica.database('app').local?.get('select max(id) as id from t')?.id;
-    for (const replica of replicas)
+    for (const replica of [listening, hidden])
       await expect.poll(() => newest(replica), SOON).toBe(Number(lastInsertRowid));
     await expect
       .poll(async () => (await client.cluster.status(oldReplica.address)).applied, SOON)
       .toBeGreaterThanOrEqual(index);
   };
 
-  await lead(client, newLeader);
-  await expectToFollow([listening, hidden]);
-  await lead(client, oldLeader);
-  await expectToFollow([listening]);
-  await untilForwarding(hidden, 'Upgrade the members');
-  await lead(client, newLeader);
-  await expectToFollow([listening, hidden]);
+  for (const leader of [newLeader, oldLeader, newLeader]) {
+    await lead(client, leader);
+    await expectToFollow();
+    await expectAgreement(listening, early);
+  }
+  expect(await client.cluster.members()).toHaveLength(3);
 });
 
 it('a replica forwards to a cluster with C nodes, whoever leads it', async ({ skip }) => {

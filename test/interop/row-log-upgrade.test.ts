@@ -1,14 +1,11 @@
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
-import { connect, type Database, type RowChange } from '../../dist/index.js';
+import { connect, type Database, type RowChange } from '../../src/index.ts';
 import { IS_FULL_RUN } from '../support/full-run.ts';
 import { lead, votersAmong } from '../support/processes/members.ts';
 import { freePort, NodeProcess } from '../support/processes/processes.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_2 } from './earlier-releases.ts';
-
-/* The earlier release logs changed rows with triggers, this one with the pre-update hook. They share one log. */
+import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
 
 const root = directoryForFile('row-log-upgrade');
 const nodes: NodeProcess[] = [];
@@ -36,8 +33,10 @@ function listen(db: Database, after: number): string[] {
 test.runIf(IS_FULL_RUN)(
   'listeners of both releases get each change once, whichever release leads',
   async () => {
-    const release = join(root, 'release');
-    await buildRelease(RELEASE_2, release);
+    const { program, library: earlier } = await buildRelease(
+      PREVIOUS_RELEASE,
+      join(root, 'release'),
+    );
     const ports = [await freePort(), await freePort(), await freePort()];
     const servers = ports.map((port) => `127.0.0.1:${port}`);
     const start = async (i: number, program?: string): Promise<void> => {
@@ -45,11 +44,8 @@ test.runIf(IS_FULL_RUN)(
       nodes[i] = NodeProcess.inPlace(ports[i], join(root, `n${i}`), joins, program);
       await nodes[i].start();
     };
-    for (const i of ports.keys()) await start(i, join(release, 'bin/quorate.js'));
+    for (const i of ports.keys()) await start(i, program);
     await votersAmong(servers.join(), 3);
-    const earlier: { connect: typeof connect } = await import(
-      pathToFileURL(join(release, 'dist/app/quorate.js')).href
-    );
     const [old, db] = [earlier.connect, connect].map((open) => open({ servers, database: 'app' }));
     clients.push(old, db);
 
@@ -64,7 +60,7 @@ test.runIf(IS_FULL_RUN)(
     const heard = [listen(old, after), listen(db, after)];
     const expected: string[] = [];
     let last = 'first';
-    /** Writes with the triggers that the previous leader has left, changes the schema, and writes again. */
+    /** Writes, changes the schema, and writes again. */
     const turn = async (name: string, change: string): Promise<void> => {
       await db.execute('update item set v = ?', [`${name} 1`]);
       await db.executeMultiple(`begin; ${change}; commit`);
@@ -92,23 +88,11 @@ test.runIf(IS_FULL_RUN)(
 
     // This release overflows the log with another table, and leaves a tombstone for the last change of `item`.
     const { value: present } = await db.changes({ rows: ['item'], after: 0 }).next();
-    const overflow = async (count: number): Promise<void> => {
-      await db.execute('update other set v = zeroblob(999000)');
-      for (let i = 0; i < count; i++) await db.execute('update other set v = v');
-    };
-    await overflow(18);
+    await db.execute('update other set v = zeroblob(999000)');
+    for (let i = 0; i < 18; i++) await db.execute('update other set v = v');
     await db.execute("update item set v = 'quiet'");
     await expect.poll(() => heard[1].at(-1), { timeout: 60_000 }).toBe(`${last}>quiet`);
     const resumed = listen(db, present.index);
     await expect.poll(() => resumed).toEqual([`${last}>quiet`]);
-
-    // The earlier release deletes entries without tombstones, so those that exist no longer prove anything.
-    await lead(db, servers[0]);
-    await overflow(1);
-    await expect(db.changes({ rows: ['item'], after: present.index }).next()).rejects.toMatchObject(
-      {
-        code: 'CHANGES_LOST',
-      },
-    );
   },
 );

@@ -7,7 +7,7 @@ import { ONE_BACKUP } from '../support/backup-interval.ts';
 import { eventually, freePort } from '../support/processes/processes.ts';
 import { PROGRAM, Program, startInProcess, stopAll } from '../support/processes/program.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_0_6 } from './earlier-releases.ts';
+import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
 import { interoperabilityRequired } from './peers.ts';
 import { seaweedfsProblem, startSeaweedfs } from './seaweedfs.ts';
 
@@ -175,8 +175,8 @@ describe.skipIf(missing !== undefined)(`SeaweedFS (${missing ?? 'installed'})`, 
     expect(await restored(copyLine)).toMatch(/copy$/);
 
     if (encryptionKey !== undefined) return;
-    await buildRelease(RELEASE_0_6, join(home, 'release'));
-    const older = [process.execPath, join(home, 'release', 'bin', 'quorate.js'), 'restore'];
+    const { program } = await buildRelease(PREVIOUS_RELEASE, join(home, 'release'));
+    const older = [process.execPath, program, 'restore'];
     const place = ['--dir', join(home, 'restored'), '--address', address];
     const source = ['--cluster', line, '--s3-endpoint', s3.endpoint, backup.to];
     expect(await run([...older, ...place, ...source])).toMatchObject({ code: 0 });

@@ -1,10 +1,9 @@
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { expect, test } from 'vitest';
 import * as current from '../../src/index.ts';
 import { freePort } from '../support/processes/processes.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_0_8 } from './earlier-releases.ts';
+import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
 
 const root = directoryForFile('seed-under-older-leader');
 const PATIENT = { timeout: 120_000 };
@@ -19,9 +18,7 @@ function migrationsOf({ defineMigrations, sqlMigration }: typeof current, count:
 }
 
 test('an upgraded node keeps a seed behind its contract while 0.8.0 leads', async () => {
-  await buildRelease(RELEASE_0_8, join(root, 'release'));
-  const entry = pathToFileURL(join(root, 'release', 'dist/app/quorate.js')).href;
-  const earlier: typeof current = await import(entry);
+  const { library: earlier } = await buildRelease(PREVIOUS_RELEASE, join(root, 'release'));
   const optionsOf = async (name: string) => ({
     dir: join(root, name),
     address: `127.0.0.1:${await freePort()}`,

@@ -4,14 +4,13 @@ import { createClient } from '../../src/adapters/libsql/index.ts';
 import { connect } from '../../src/index.ts';
 import { freePort, NodeProcess } from '../support/processes/processes.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_0_8 } from './earlier-releases.ts';
+import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
 import { expectSettledWrites } from './settled-writes.ts';
 
 const root = directoryForFile('settled-writes');
 
 test('writes are settled before and after the upgrade of a leader that stores no results, and after a downgrade', async () => {
-  await buildRelease(RELEASE_0_8, join(root, 'release'));
-  const older = join(root, 'release/bin/quorate.js');
+  const { program: older } = await buildRelease(PREVIOUS_RELEASE, join(root, 'release'));
   const port = await freePort();
   await using database = connect({ servers: [`127.0.0.1:${port}`], database: 'app' });
   const client = createClient({ database });

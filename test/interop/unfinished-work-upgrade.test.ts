@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import * as app from '../../src/index.ts';
 import { freePort, NodeProcess } from '../support/processes/processes.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { buildRelease, RELEASE_0_2 } from './earlier-releases.ts';
+import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
+import { column } from './samples/migrations.ts';
 
 const root = directoryForFile('unfinished-work');
 const clients: app.Database[] = [];
@@ -47,10 +47,6 @@ function backfill(of: typeof app): app.Migrations {
   return of.defineMigrations({ entries, servesFrom: '0001' });
 }
 
-async function column(db: app.Database, sql: string): Promise<unknown[]> {
-  return (await db.execute(sql)).rows.map((row) => row[0]);
-}
-
 /** Returns the names of the first users that the row log has. */
 async function loggedUsers(db: app.Database, after: number, count: number): Promise<unknown[]> {
   const names: unknown[] = [];
@@ -60,12 +56,10 @@ async function loggedUsers(db: app.Database, after: number, count: number): Prom
   return names;
 }
 
-test('the row log and half-done migrations of 0.2.0 go on after an upgrade, and after a downgrade', async () => {
-  const release = join(root, 'release');
-  await buildRelease(RELEASE_0_2, release);
-  const old = join(release, 'bin/quorate.js');
-  const earlier: typeof app = await import(
-    pathToFileURL(join(release, 'dist/app/quorate.js')).href
+test('the row log and half-done migrations of the previous release go on after an upgrade, and after a downgrade', async () => {
+  const { program: old, library: earlier } = await buildRelease(
+    PREVIOUS_RELEASE,
+    join(root, 'release'),
   );
   const [port, keyFile] = [await freePort(), join(root, 'key')];
   writeFileSync(keyFile, 'c4'.repeat(32), { mode: 0o600 });
