@@ -6,7 +6,7 @@ export const RELEASE = 9;
 
 /** A peer that announces no release counts as 0.8.0, unless it lacks something that 0.8.0 has. */
 export const UNANNOUNCED_RELEASE = 8;
-/** Stands for all releases before that one, since they cannot be told apart. */
+/** Stands for all releases before that one, since they cannot be told apart. Delete this and its checks in 0.10.0. */
 export const RELEASE_BEFORE_UNANNOUNCED = 7;
 
 /** Whether this release works with a node or client of that one. Each works with the previous and the next release. */
