@@ -34,8 +34,9 @@ async function runStatement(
   statement: StatementText,
   statementIndex = 0,
 ): Promise<StatementResult> {
-  const { sql } = statement;
-  const parameters = positional(withoutContext(statement));
+  const plain = withoutContext(statement);
+  const { sql } = plain;
+  const parameters = positional(plain);
   const exact = statement.parameters.kind === 'positional' && statement.parameters.exact;
   const sent = { db: 0n, sql, schema: parameterSchema(parameters.length), parameters, exact };
   const classified = classify(sql);
