@@ -30,7 +30,13 @@ export const swarm = [
   {
     name: 'listener-waits-for-a-second-connection',
     rule: 'LIVE',
-    patches: [['client/coordination/row-changes.ts', 'await noteShape(table, sample);', 'void 0;']],
+    patches: [
+      [
+        'client/coordination/row-changes.ts',
+        'await noteShape({ table, columns: Object.keys(sample) });',
+        'void 0;',
+      ],
+    ],
     directed: ['client/coordination/row-changes.long.test.ts', 'with one reader connection'],
   },
 ];
