@@ -9,6 +9,7 @@ import {
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { AdapterTransaction } from './adapter-transaction.ts';
+import type { ExternalStatements } from './external-statements.ts';
 import { isRepeatable } from './failover.ts';
 import { mayChangeState } from './session-state.ts';
 import { TransactionRecord } from './transaction-record.ts';
@@ -53,6 +54,12 @@ export class ResumableTransaction extends AdapterTransaction {
     } finally {
       if (this.#record?.isTooLarge === true) this.stopRecording();
     }
+  }
+
+  override noteExternal(statements: ExternalStatements): void {
+    super.noteExternal(statements);
+    this.#record?.addExternal(statements);
+    if (this.#record?.isTooLarge === true) this.stopRecording();
   }
 
   override batch(

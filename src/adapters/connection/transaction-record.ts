@@ -3,19 +3,21 @@ import {
   type CallOptions,
   contextOf,
   countersOf,
+  ExactValues,
   type ResultSet,
   type Transaction,
   withContext,
 } from '../../client/index.ts';
-import { isBytes, NO_ROWID, QuorateError } from '../../common/base/index.ts';
+import { isBytes, NO_ROWID, QuorateError, type Value } from '../../common/base/index.ts';
 import { differenceOf, type Shown, shownOf } from '../../common/drafts/index.ts';
 import { ExtensionRowsWriter, NO_RESULT } from '../../common/wire/index.ts';
+import {
+  type ExternalStatement,
+  type ExternalStatements,
+  RECORD_BYTES_MAX,
+  recordedBytes,
+} from './external-statements.ts';
 import { mapParameters } from './values.ts';
-
-/** Limit of a record's estimated size, and what a statement and a value count in addition to their content. */
-const BYTES_MAX = 8 * 2 ** 20;
-const STATEMENT_BYTES = 512;
-const VALUE_BYTES = 32;
 
 interface RecordedStatement {
   readonly sql: string;
@@ -27,50 +29,82 @@ interface RecordedStatement {
 
 /** The statements of a transaction, in the order in which they were sent, and their results or errors. */
 export class TransactionRecord {
-  readonly #statements: RecordedStatement[] = [];
+  readonly #statements: (RecordedStatement | ExternalStatements['load'])[] = [];
   #bytes = 0;
 
   get isTooLarge(): boolean {
-    return this.#bytes > BYTES_MAX;
+    return this.#bytes > RECORD_BYTES_MAX;
   }
 
   add(sql: string, args: Args, options: CallOptions | undefined): RecordedStatement {
-    this.#bytes += STATEMENT_BYTES + sql.length;
-    const kept = mapParameters(args, (value) => this.#keep(value)) as Args;
+    this.#bytes += recordedBytes(sql, Object.values(args));
+    // The application may use a buffer again for something else.
+    const kept = mapParameters(args, (value) =>
+      isBytes(value) ? new Uint8Array(value) : value,
+    ) as Args;
     const statement = { sql, args: withContext(kept, contextOf(args)), options };
     this.#statements.push(statement);
     return statement;
   }
 
   answered(statement: RecordedStatement, outcome: ResultSet | QuorateError): void {
-    statement.answer = shownBy(outcome, BYTES_MAX - this.#bytes);
+    statement.answer = shownBy(outcome, RECORD_BYTES_MAX - this.#bytes);
     for (const batch of statement.answer.rows) this.#bytes += batch.length;
   }
 
-  #keep(value: unknown): unknown {
-    this.#bytes += VALUE_BYTES + (typeof value === 'string' || isBytes(value) ? value.length : 0);
-    // The application may use a buffer again for something else.
-    return isBytes(value) ? new Uint8Array(value) : value;
+  addExternal({ bytes, load }: ExternalStatements): void {
+    this.#bytes += bytes;
+    this.#statements.push(load);
+  }
+
+  *#all(): Generator<RecordedStatement> {
+    for (const entry of this.#statements) {
+      if (typeof entry === 'function') yield* entry().map(recorded);
+      else yield entry;
+    }
   }
 
   /** Runs the answered statements again, and returns whether all answers are the same. Throws if `transaction` ends. */
   async rerunIn(transaction: Transaction): Promise<boolean> {
-    for (const { sql, args, options, answer } of this.#statements) {
+    for (const { sql, args, options, answer } of this.#all()) {
       if (answer === undefined) continue;
       const outcome = await transaction.execute(sql, args, options).catch((error: unknown) => {
         if (transaction.closed || !(error instanceof QuorateError)) throw error;
         return error;
       });
-      if (differenceOf(answer, shownBy(outcome, BYTES_MAX)) !== undefined) return false;
+      if (differenceOf(answer, shownBy(outcome, RECORD_BYTES_MAX)) !== undefined) return false;
     }
     return true;
   }
+}
+
+function recorded(statement: ExternalStatement): RecordedStatement {
+  const { sql, values, context, bigints, columns, rows, rowsAffected, counters } = statement;
+  return {
+    sql,
+    args: withContext(ExactValues.from(values), context),
+    options: { rows: 'indexed', integers: bigints ? 'bigint' : 'auto' },
+    // The application has the row id from the counters.
+    answer: shownOf(
+      { rowsAffected, lastInsertRowid: undefined, counters },
+      encoded(columns, rows, RECORD_BYTES_MAX),
+    ),
+  };
 }
 
 /** Returns all that the application can learn from an outcome. Rows beyond `bytesMax` are left out. */
 function shownBy(outcome: ResultSet | QuorateError, bytesMax: number): Shown {
   if (outcome instanceof QuorateError) return shownOf(NO_RESULT, [], outcome);
   const { rowsAffected, lastInsertRowid = NO_ROWID, columns, rows } = outcome;
+  const result = { rowsAffected, lastInsertRowid, counters: countersOf(outcome) };
+  return shownOf(result, encoded(columns, rows, bytesMax));
+}
+
+function encoded(
+  columns: readonly string[],
+  rows: readonly Iterable<Value>[],
+  bytesMax: number,
+): Uint8Array[] {
   const writer = new ExtensionRowsWriter();
   const batches: Uint8Array[] = [];
   let bytes = 0;
@@ -86,5 +120,5 @@ function shownBy(outcome: ResultSet | QuorateError, bytesMax: number): Shown {
     if (bytes > bytesMax) break;
   }
   batches.push(writer.end(false));
-  return shownOf({ rowsAffected, lastInsertRowid, counters: countersOf(outcome) }, batches);
+  return batches;
 }

@@ -13,7 +13,7 @@ import {
 } from '../../common/base/index.ts';
 import { directoryId, openNetwork, systemClock } from '../../common/platform/index.ts';
 import { directoryAddress } from '../../host/index.ts';
-import type { SharedReplica } from '../in-process/leased-reader.ts';
+import type { SharedReplica } from '../in-process/shared-replica.ts';
 import type { WatchingNode } from '../running-node.ts';
 import type { ClusterSettings } from '../variables/cluster-variables.ts';
 import { DIRECTORY_POLL_MS, startConfiguredNode } from './configured-node.ts';

@@ -16,12 +16,15 @@ export interface Loan {
   hasRun: boolean;
 }
 
+/** An open transaction that has borrowed the write lock, as a driver sees it that runs statements on another thread. */
+export type BorrowedTransaction = Pick<Writing, 'loan' | 'transaction' | 'isCovered'>;
+
 /** The state 'writing' of a `BorrowingStream`: a transaction has the write lock, and its pages are on this thread. */
 export class Writing {
   /** A commit group renews it. */
   loan: Loan;
-  /** The private pages. */
-  readonly transaction: LocalTransaction;
+  /** The private pages. Until a statement has run, they may be replaced by others of the same `origin`. */
+  transaction: LocalTransaction;
   readonly progress: OpenTransaction;
   /** Time of the last message to a remote leader about the transaction, and the timer for the next. */
   reportedAt: number;

@@ -103,6 +103,21 @@ const CONTROL = [
   ['BEGIN', 'BEGIN IMMEDIATE', 'BEGIN DEFERRED', 'COMMIT', 'COMMIT', 'END', 'ROLLBACK'],
   ['ROLLBACK', 'SAVEPOINT s', 'RELEASE s', 'ROLLBACK TO s'],
 ].flat();
+/** These seldom fail, so that a transaction with them stays on the caller's thread. */
+const ROUTINE = [
+  'INSERT OR IGNORE INTO owner (name) VALUES (:name)',
+  'INSERT INTO item (owner, anything) VALUES (1, ?)',
+  'INSERT INTO item (anything) VALUES (?), (?) RETURNING *',
+  'INSERT OR IGNORE INTO word (folded, padded, state) VALUES (?, ?, ?)',
+  'INSERT INTO audit VALUES (last_insert_rowid(), changes()), (total_changes() < 0, ?)',
+  "INSERT INTO owned (label) VALUES ('viewed')",
+  'UPDATE item SET anything = ? WHERE id % 7 = 0',
+  'DELETE FROM item WHERE anything = ?',
+  'SELECT * FROM item WHERE id > last_insert_rowid() - 3 ORDER BY id',
+  'SELECT * FROM word WHERE folded = ? OR padded = ? ORDER BY id',
+  'SELECT * FROM latest',
+  'SELECT ? AS v, typeof(?), ? / 2, CAST(? AS TEXT)',
+];
 /** Inside a transaction these differ from SQLite, as docs/build/connections.md says. */
 const OUTSIDE_TRANSACTIONS = [
   'PRAGMA foreign_keys = OFF',
@@ -140,8 +155,7 @@ export function generator(seed, { modes, inTransaction, hasTransactions }) {
     return named.length > 0 ? [object, ...anonymous] : anonymous;
   };
 
-  const statement = () => {
-    const sql = pick(below(8) === 0 ? CONTROL : STATEMENTS);
+  const statement = (sql = pick(below(8) === 0 ? CONTROL : STATEMENTS)) => {
     const args = argumentsFor(sql);
     const mode = below(3) === 0 ? pick(modes) : undefined;
     const isQuery = /^(SELECT|VALUES)|RETURNING/.test(sql) === below(10) > 0;
@@ -185,8 +199,21 @@ export function generator(seed, { modes, inTransaction, hasTransactions }) {
     return { about, run: (db) => db.transaction(body)[mode](db) };
   };
 
+  /** Routine statements between savepoints, and now and then any other statement. */
+  const loop = () => {
+    const exec = (sql) => ({ about: sql, run: (db) => void db.exec(sql) });
+    const routine = () => statement(below(40) === 0 ? undefined : pick(ROUTINE));
+    const some = () => Array.from({ length: below(8) }, routine);
+    const nested = [exec('SAVEPOINT l'), ...some(), exec(pick(['RELEASE l', 'ROLLBACK TO l']))];
+    const end = exec(pick(['COMMIT', 'COMMIT', 'ROLLBACK']));
+    const steps = [exec('BEGIN'), ...some(), ...nested, ...some(), end];
+    const about = steps.map((step) => step.about);
+    return { about, run: (db) => steps.map((step) => outcomeOf(step, db)) };
+  };
+
   function next() {
-    const kind = below(20);
+    const kind = below(22);
+    if (kind >= 20) return loop();
     if (kind < 3 && hasTransactions) return transaction();
     if (kind === 3) return script();
     return kind === 4 ? outside() : statement();

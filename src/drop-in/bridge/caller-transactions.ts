@@ -1,0 +1,46 @@
+import type { AdoptedTransactions } from '../../app/index.ts';
+import { messageOf, must } from '../../common/base/index.ts';
+import { lostPages } from '../failure.ts';
+import type { Callback, Outcome, Report } from '../handover.ts';
+import type { Answer } from '../protocol.ts';
+import { CallerTransaction } from './caller-transaction.ts';
+
+/** The open transactions that the bridge's thread has offered to this one, by the number of their connection. */
+export class CallerTransactions {
+  readonly #adopted: AdoptedTransactions;
+  readonly #open = new Map<number, CallerTransaction>();
+
+  constructor(adopted: AdoptedTransactions) {
+    this.#adopted = adopted;
+  }
+
+  of(id: number): CallerTransaction | undefined {
+    return this.#open.get(id);
+  }
+
+  /** Takes the answer to a call of a connection. */
+  update(id: number, { state, handover }: Pick<Answer, 'state' | 'handover'>): void {
+    const known = this.#open.get(id);
+    if (typeof handover !== 'object') known?.end(handover === 'accepted');
+    else if (handover.origin === undefined) must(known).resume(handover);
+    else {
+      known?.end(false);
+      this.#open.set(id, new CallerTransaction(id, this.#adopted, handover.origin, handover));
+    }
+    if (state !== 'in transaction') this.#open.delete(id);
+  }
+
+  /** Returns the reports of all connections, because the guards of a database must see its statements in their order. */
+  takeReports(): Report[] {
+    return [...this.#open.values()].flatMap((transaction) => transaction.takeReport() ?? []);
+  }
+
+  /** Never throws, since the bridge's thread is blocked until it has the outcome. */
+  serve(callback: Callback): Outcome<unknown> {
+    try {
+      return must(this.#open.get(callback.id)).serve(callback);
+    } catch (error) {
+      return { failure: lostPages(messageOf(error)) };
+    }
+  }
+}
