@@ -2,6 +2,7 @@ import {
   type Args,
   type BatchStatement,
   type CallOptions,
+  type CollectOptions,
   type ResultSet,
   type Transaction,
   type Transactional,
@@ -38,10 +39,16 @@ export class ResumableTransaction extends AdapterTransaction {
     this.#begin = begin;
   }
 
-  override async execute(sql: string, args: Args = [], options?: CallOptions): Promise<ResultSet> {
+  override async execute(
+    sql: string,
+    args: Args = [],
+    options?: CollectOptions,
+  ): Promise<ResultSet> {
     // The connection would give the new transaction this state from its beginning.
     if (mayChangeState(sql)) this.stopRecording();
-    const statement = this.#record?.add(sql, args, options);
+    // A second run must show all its rows.
+    const { overflow, ...repeatable } = options ?? {};
+    const statement = this.#record?.add(sql, args, repeatable);
     if (statement === undefined) return await super.execute(sql, args, options);
     try {
       const result = await this.#outlasting(() => super.execute(sql, statement.args, options));
@@ -52,7 +59,7 @@ export class ResumableTransaction extends AdapterTransaction {
       else this.#record?.answered(statement, error);
       throw error;
     } finally {
-      if (this.#record?.isTooLarge === true) this.stopRecording();
+      if (this.#record?.isTooLarge === true || overflow?.hasRows === true) this.stopRecording();
     }
   }
 

@@ -84,6 +84,12 @@ export class Statement implements Types.Statement {
     return rows.length === 0 ? [] : rows.map(this.#rowMaker(columns));
   }
 
+  #iterated(values: readonly Value[]): Iterator<unknown> {
+    this.#handle.log(this.#sql, values);
+    const makerFor = (columns: readonly string[]): RowMaker => this.#rowMaker(columns);
+    return this.#handle.connection.iterate(this.#sql, values, this.#isSafe, makerFor);
+  }
+
   #rowMaker(columns: readonly string[]): RowMaker {
     const isSafe = this.#isSafe;
     switch (this.#mode) {
@@ -131,18 +137,20 @@ export class Statement implements Types.Statement {
         isOpen = false;
         this.#isIterating = false;
         handle.iterators--;
+        rows?.return?.();
       }
       return { value: undefined, done: true };
     };
     const next = (): IteratorResult<unknown> => {
       handle.checkNotBusy();
+      let step: IteratorResult<unknown> | undefined;
       try {
-        if (isOpen) rows ??= this.#rows('all', values).values();
+        if (isOpen) rows ??= this.#iterated(values);
+        step = rows?.next();
       } catch (error) {
         finish();
         throw error;
       }
-      const step = isOpen ? rows?.next() : undefined;
       return step?.done === false ? step : finish();
     };
     this.#isIterating = true;

@@ -69,12 +69,16 @@ export class LibsqlStatement {
     };
   }
 
-  #rows(wanted: 'all' | 'first', args: readonly unknown[]): object[] {
+  #rowMaker(columns: readonly string[]): (row: Value[]) => object {
     const isSafe = this.#isSafe;
-    const form = { bigints: isSafe, rows: wanted };
+    if (this.#isRaw) return (row) => row.map((value) => driverValue(value, isSafe));
+    return flatRows(columns, isSafe) as (row: Value[]) => object;
+  }
+
+  #rows(wanted: 'all' | 'first', args: readonly unknown[]): object[] {
+    const form = { bigints: this.#isSafe, rows: wanted };
     const { columns, rows } = this.#connection.query(this.#sql, this.#begin(args), form);
-    if (this.#isRaw) return rows.map((row) => row.map((value) => driverValue(value, isSafe)));
-    return rows.map(flatRows(columns, isSafe)) as object[];
+    return rows.map(this.#rowMaker(columns));
   }
 
   get(...args: unknown[]): unknown {
@@ -85,12 +89,17 @@ export class LibsqlStatement {
   }
 
   iterate(...args: unknown[]): IterableIterator<object> {
-    const rows = this.#rows('all', args);
-    return (this.#isRaw ? rows : rows.map(withArrayBuffers)).values();
+    const rows = this.#connection.iterate(this.#sql, this.#begin(args), this.#isSafe, (columns) => {
+      const make = this.#rowMaker(columns);
+      return this.#isRaw ? make : (row) => withArrayBuffers(make(row));
+    });
+    // As in libSQL, the iterator can go on after a loop has left it.
+    return Object.assign(rows, { return: undefined });
   }
 
   all(...args: unknown[]): unknown[] {
-    const rows = [...this.iterate(...args)];
+    const rows = this.#rows('all', args);
+    if (!this.#isRaw) rows.forEach(withArrayBuffers);
     return this.#plucks ? rows.map((row) => Object.values(row)[0]) : rows;
   }
 

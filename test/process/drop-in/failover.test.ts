@@ -186,6 +186,41 @@ test('a transaction whose results differ under the next leader throws SQLITE_BUS
   });
 });
 
+test('iterate() yields more rows than fit into memory, and outlasts its leader', async () => {
+  const program = project.start(
+    `${GATE}
+    import { equal } from 'node:assert/strict';
+    import { DatabaseSync } from 'node:sqlite';
+    import Database from 'better-sqlite3';
+    import Libsql from 'libsql';
+    const query = \`WITH RECURSIVE c (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT ?)
+      SELECT i, format('%.*c', 10000, 'x') || i AS text FROM c\`;
+    const check = (db, count, meanwhile) => {
+      let n = 0;
+      for (const { i, text } of db.prepare(query).iterate(count)) {
+        equal(i + text.slice(9999), ++n + 'x' + n);
+        if (n === 200) meanwhile?.();
+      }
+      equal(n, count);
+    };
+    const db = new Database('iterated.db', ${TIMEOUT}).exec('CREATE TABLE t (x)');
+    db.transaction(() => check(db, 1500))();
+    for (const row of db.prepare(query).iterate(1500)) break;
+    check(new Libsql('iterated.db'), 1500);
+    const other = new DatabaseSync('iterated.db', ${TIMEOUT});
+    check(other, 1500, () => other.exec('INSERT INTO t VALUES (1)'));
+    check(db, 15000, () => reach('iterating'));
+    db.transaction(() => { check(db, 300); reach('iterated'); db.exec('INSERT INTO t VALUES (2)'); })();`,
+    { ...env, NODE_OPTIONS: '--max-old-space-size=100' },
+  );
+  for (const name of ['iterating', 'iterated']) {
+    await program.says(name, PATIENT.timeout);
+    await cluster.killLeader();
+    allow(name);
+  }
+  expect(await program.finish().then(quiet)).toMatchObject({ code: 0, stderr: '' });
+});
+
 test('new files are opened and recorded while the leader is killed', async () => {
   const program = project.start(
     `import { existsSync, writeSync } from 'node:fs';
