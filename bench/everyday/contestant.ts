@@ -19,6 +19,7 @@ const { build, kind, side, sizes }: Task = JSON.parse(process.argv[2]);
 const rig = new Rig(build, process.argv[3]);
 // Whatever a side caches for its project then begins empty.
 process.chdir(rig.directory);
+process.env.QUORATE_LOG_LEVEL = 'error';
 try {
   for (const size of sizes) {
     const work = await KINDS[kind].prepare(rig, side, size);

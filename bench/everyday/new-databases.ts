@@ -48,8 +48,7 @@ export const TEST_DATABASE: Kind = {
     }
     process.env.NODE_ENV = 'test';
     const [{ openDatabase }, migrations] = [await rig.quorate(), migrationFolder(rig, size)];
-    const options = { name: 'app', migrations, log: () => undefined };
-    return { call: async () => readAndClose(await openDatabase(options)) };
+    return { call: async () => readAndClose(await openDatabase({ name: 'app', migrations })) };
   },
 };
 
