@@ -9,8 +9,18 @@ import {
 } from '../../../src/index.ts';
 import { directoryForTest } from '../temporary-directory.ts';
 
-/** The columns of Quorate's own tables that say who has applied a migration, and when. */
-const OF_THE_RUN = new Set(['run_id', 'by_participant', 'started_ms', 'finished_ms', 'token']);
+/**
+ * The columns of Quorate's own tables that say who has applied a migration, and when. Their values differ in length from
+ * run to run, and so can the number of pages.
+ */
+const OF_THE_RUN = new Set([
+  'run_id',
+  'by_participant',
+  'started_ms',
+  'finished_ms',
+  'token',
+  'pages',
+]);
 
 export interface TestDatabase {
   /** The same for two databases only if one is a copy of the other. */
@@ -37,9 +47,7 @@ export async function openedBy(options: OpenOptions): Promise<TestDatabase> {
 
 async function contentOf(database: Database<PlainRow>): Promise<TestDatabase['content']> {
   const content: Record<string, unknown> = {
-    header: await database.query(
-      'select * from pragma_user_version, pragma_application_id, pragma_page_count',
-    ),
+    header: await database.query('select * from pragma_user_version, pragma_application_id'),
   };
   const tables = await database.query(
     `select name, wr from pragma_table_list

@@ -35,7 +35,7 @@ const ADDITIONS = [
     `if (statement.sql.includes('${DEFECT.executor}')) throw new TypeError('a planted defect');`,
   ],
   [
-    /function executeAt\(position\) \{/g,
+    /function runAt\(position\) \{/g,
     `if (new Error().stack.includes('sql-thread.js') && JSON.stringify(statements[position]).includes("${DEFECT.script}"))
       throw new TypeError('a planted defect');`,
   ],
