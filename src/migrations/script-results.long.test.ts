@@ -93,20 +93,22 @@ describe.each(['function', 'batch', 'script'])('a migration (%s)', (form) => {
     [
       'puts saved rows back',
       `create table saved as select * from c; ${REBUILD} insert into c select * from saved; drop table saved`,
-      'c',
+      'DELETE FROM c',
     ],
-    ['generates unique referring rows again', `${REBUILD} insert into c select id, id from p`, 'p'],
-  ])('that %s after a rebuild is refused, and its remedy works', (_, sql, emptied) =>
+    [
+      'generates unique referring rows again',
+      `${REBUILD} insert into c select id, id from p`,
+      'DELETE FROM c WHERE p IS NOT NULL',
+    ],
+  ])('that %s after a rebuild is refused, and its remedy works', (_, sql, remedy) =>
     story(
       6,
       async (world) => {
         const app = new Deployments(world, 'app');
         const run = (each: string): ReturnType<Deployments['run']> =>
           app.run([sqlMigration('1_tables', FAMILY), FORMS[form]('2_rebuild', 'breaking', each)]);
-        expect((await run(sql))?.message).toContain(`put DELETE FROM ${emptied} `);
-        expect(
-          await run(sql.replace('drop table p', `delete from ${emptied}; drop table p`)),
-        ).toBeUndefined();
+        expect((await run(sql))?.message).toContain(remedy);
+        expect(await run(sql.replace('drop table p', `${remedy}; drop table p`))).toBeUndefined();
         expect(await app.rows()).toEqual(inPlain([FAMILY], rowsOf));
       },
       ONE_NODE,

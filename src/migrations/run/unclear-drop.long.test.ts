@@ -6,6 +6,7 @@ import { codeMigration, defineMigrations, type Step, sqlMigration } from '../ind
 
 const ONE_NODE = { nodes: 1, addresses: 1 };
 const FIRST = sqlMigration('1_tables', TABLES);
+const REMEDY = 'DELETE FROM member WHERE role IS NOT NULL';
 const mayLoseRows = ['role', 'member'];
 
 function asFunction(sqlOf: () => string, revision = 1): Step {
@@ -33,7 +34,7 @@ test.each(Object.entries(FORMS))(
         const unclear = `create table archive as select * from role; drop table role;
           create table role (id integer primary key); insert into role values (1), (2)`;
         const original = [FIRST, second(unclear, 1)];
-        const corrected = [FIRST, second(unclear.replace('drop', 'delete from role; drop'), 2)];
+        const corrected = [FIRST, second(unclear.replace('drop', `${REMEDY}; drop`), 2)];
         const [old, fresh] = [new Deployments(world, 'old'), new Deployments(world, 'fresh')];
         await old.run([FIRST]);
         await old.tool.execute('delete from member');
@@ -41,9 +42,7 @@ test.each(Object.entries(FORMS))(
         await old.tool.execute("insert into member values ('Cy', 1)");
         expect(await old.run(original)).toBeUndefined();
 
-        expect((await fresh.run(original))?.message).toMatch(
-          /put DELETE FROM role just before the DROP.*rerecord/,
-        );
+        expect((await fresh.run(original))?.message).toMatch(new RegExp(`${REMEDY}.*rerecord`));
         expect(await fresh.tool.first(NAMES)).toEqual({ names: 'Ada,Bob' });
         expect(await fresh.run(corrected)).toBeUndefined();
         expect(await fresh.tool.first(NAMES)).toEqual({ names: null });

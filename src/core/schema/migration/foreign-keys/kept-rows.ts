@@ -1,6 +1,11 @@
 import { QuorateError } from '../../../../common/base/index.ts';
 import { mayLose } from '../../../../common/migration-rules/index.ts';
-import { type Change, quoteIdentifier, type Word } from '../../../../common/sql/index.ts';
+import {
+  type Change,
+  plainIdentifier,
+  quoteIdentifier,
+  type Word,
+} from '../../../../common/sql/index.ts';
 import { type InternalSql, orSqlError } from '../../../engine/index.ts';
 import type { ForeignKey } from '../catalog.ts';
 import { accessRequests } from '../judgement/compile.ts';
@@ -40,6 +45,8 @@ export class KeptRows {
   readonly #context: DropContext;
   readonly #loss: Loss;
   readonly #dropped: Rows;
+  /** The actions that the DROP itself would have started. */
+  readonly #direct: readonly Loss[];
   readonly #rows: Rows;
   /** Their table, and the tables that they have been copied to since the DROP. */
   readonly #holders: Set<Rows>;
@@ -55,13 +62,14 @@ export class KeptRows {
   #isCleared = false;
   #putBack: QuorateError | undefined;
 
-  /** Call this before the DROP of the table `dropped`. */
-  constructor(context: DropContext, dropped: Rows, loss: Loss) {
+  /** Call this before the DROP of the table `dropped`. `loss` is one of its `hits`, which are all that it leaves out. */
+  constructor(context: DropContext, dropped: Rows, loss: Loss, hits: readonly Loss[]) {
     const { sql, lineage, isFunction, mayLoseRows } = context;
     const { child } = loss.key;
     this.#context = context;
     this.#loss = loss;
     this.#dropped = dropped;
+    this.#direct = hits.filter(({ key }) => key.parent === dropped.name);
     this.#rows = lineage.of(child);
     this.#holders = new Set([this.#rows]);
     this.#saved = lineage.copiesOf(this.#rows);
@@ -156,10 +164,20 @@ export class KeptRows {
     );
   }
 
+  /** Advising a DELETE from the dropped table would be shorter, but that fires its triggers, which a DROP does not. */
   #choice(): string {
-    const { name } = this.#dropped;
-    return `To leave ${this.#loss.key.child} as it is, put PRAGMA foreign_keys = OFF before the DROP. To let ON DELETE act, put DELETE FROM ${name} just before the DROP. ${RERECORD_REMEDY}`;
+    const statements = this.#direct.map(actionSql).join('; ');
+    return `To leave ${this.#loss.key.child} as it is, put PRAGMA foreign_keys = OFF before the DROP. To do what ON DELETE would, put this just before the DROP: ${statements}. ${RERECORD_REMEDY}`;
   }
+}
+
+/** Returns a statement that does to all referring rows what the action would. Without the parent, no default is valid but NULL. */
+function actionSql({ key, action }: Loss): string {
+  const table = plainIdentifier(key.child);
+  const columns = key.from.map(plainIdentifier);
+  const where = `WHERE ${columns.map((column) => `${column} IS NOT NULL`).join(' AND ')}`;
+  if (action === 'CASCADE') return `DELETE FROM ${table} ${where}`;
+  return `UPDATE ${table} SET ${columns.map((column) => `${column} = NULL`).join(', ')} ${where}`;
 }
 
 /** Whether any row refers to a parent through this key. */

@@ -27,6 +27,11 @@ function beforeDrop(statement: string, sql: string): string {
   return sql.replace('drop table role', `${statement} drop table role`);
 }
 
+/** Returns the statements with which a refusal says to do what ON DELETE would. */
+function advisedSql(message: unknown): string {
+  return `${/just before the DROP: (.*?)\. Where/.exec(String(message))?.[1]};`;
+}
+
 describe.each(['file', 'function'])('a %s', (form) => {
   it.each([
     ['cascade', ARCHIVE + NEW_ROLES, '12', ''],
@@ -44,11 +49,12 @@ describe.each(['file', 'function'])('a %s', (form) => {
     (action, sql, kept, lost) => {
       const first = firstStep(action);
       expect(outcome(form, first, sql, ANY_LOSS)).toBe('MIGRATION_FAILED');
-      expect(refusal(form, first, sql, ANY_LOSS)).toMatch(
-        /To leave member as it is, put PRAGMA foreign_keys = OFF before the DROP.*put DELETE FROM role just before the DROP.*rerecord/,
+      const message = refusal(form, first, sql, ANY_LOSS);
+      expect(message).toMatch(
+        /To leave member as it is, put PRAGMA foreign_keys = OFF before the DROP.*rerecord/,
       );
       expect(outcome(form, first, beforeDrop(OFF, sql), ANY_LOSS)).toBe(kept);
-      expect(outcome(form, first, beforeDrop('delete from role;', sql), ANY_LOSS)).toBe(lost);
+      expect(outcome(form, first, beforeDrop(advisedSql(message), sql), ANY_LOSS)).toBe(lost);
     },
   );
 
@@ -92,6 +98,19 @@ describe.each(['file', 'function'])('a %s', (form) => {
     ],
   ])('may rebuild a parent if it also %s', (_, sql, expected) => {
     expect(outcome(form, firstStep('cascade'), sql)).toBe(expected);
+  });
+
+  it('gets a remedy for all referring tables, which fires no trigger of the parent', () => {
+    const first = firstStep(
+      'cascade',
+      `create table post (id integer primary key, role references role on delete set null); insert into post values (1, 2);
+      create table outbox (event); create trigger told after delete on role begin insert into outbox values (old.id); end`,
+    );
+    const sql = ARCHIVE + NEW_ROLES;
+    const corrected = beforeDrop(advisedSql(refusal(form, first, sql, ANY_LOSS)), sql);
+    const counts =
+      'select count(*) || count(role) || (select count(*) from member) || (select count(*) from outbox) from post';
+    expect(outcome(form, first, corrected, ANY_LOSS, counts)).toBe('1000');
   });
 
   it('is not refused while no row refers to the table, as in a new database', () => {
@@ -182,7 +201,9 @@ describe('a function', () => {
       update member set role = 3 - saved.role from saved where saved.name = member.name and member.role is null`;
     const first = firstStep('set null');
     expect(outcome('function', first, swap)).toBe('MIGRATION_FAILED');
-    expect(outcome('function', first, beforeDrop('delete from role;', swap))).toBe('21');
+    expect(
+      outcome('function', first, beforeDrop(advisedSql(refusal('function', first, swap)), swap)),
+    ).toBe('21');
     expect(
       outcome('function', first, `${SAVE + REBUILD} update member set name = upper(name)`),
     ).toBe('12');
