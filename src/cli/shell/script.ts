@@ -1,7 +1,7 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { type FoundStatement, StatementReader } from '../../common/sql/index.ts';
 import { BackupConnection } from './backup-connection.ts';
-import { decodedText } from './input/encoding.ts';
+import { decodedText, UndecodableFile } from './input/encoding.ts';
 import { linesOf } from './input/lines.ts';
 import { D1Export } from './load/d1-export.ts';
 import { type Located, locate } from './load/failed-statement.ts';
@@ -65,11 +65,19 @@ export class Script {
       }
     } catch (error) {
       // After Ctrl-C, any error of reading or of a statement is ignored.
-      if (session.signal?.aborted !== true) throw error;
+      if (session.signal?.aborted !== true) throw this.#withProgress(error);
     } finally {
       session.output.progress.clear();
     }
     await this.end();
+  }
+
+  /** The remedy for a wrong encoding is to run the script again, which would repeat what it has done so far. */
+  #withProgress(error: unknown): unknown {
+    if (!(error instanceof UndecodableFile) || this.#line === 0) return error;
+    return new UndecodableFile(
+      `${error.message}. The script has run up to line ${this.#line}, and what it has committed stays: undo that before you run it again`,
+    );
   }
 
   /**
