@@ -26,7 +26,8 @@ export function memberReleaseMismatch(address: string, release: number): string 
   return (
     `${releaseMismatch(`the member at ${address}`, release)}. ` +
     `Go through ${between}: run it on every member first, one at a time. ` +
-    'Or restart all members together: stop them all, and then start each with the same release'
+    'Or restart all members together: stop them all, and then start each with the same release. ' +
+    'If only that member is left, restart it with the release of the others, or remove it'
   );
 }
 
