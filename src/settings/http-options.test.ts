@@ -13,6 +13,7 @@ const LINES = ['#staging', '#', '', '  one  # für Zoë', '\t# old: three', 'tw#
 const ENCODINGS: Record<string, (text: string) => Uint8Array> = {
   'UTF-8': (text) => Buffer.from(text),
   'UTF-8 with a BOM': (text) => Buffer.from(`\ufeff${text}`),
+  'Windows-1252': (text) => Buffer.from(text, 'latin1'),
   'UTF-16LE with a BOM': (text) => Buffer.from(`\ufeff${text}`, 'utf16le'),
   'UTF-16BE with a BOM': (text) => Buffer.from(`\ufeff${text}`, 'utf16le').swap16(),
 };
@@ -33,12 +34,10 @@ test.each(Object.entries(ENCODINGS))(
   },
 );
 
-test.each<[BufferEncoding, string]>([
-  ['latin1', 'line 4 is not valid UTF-8 at character 11'],
-  ['utf16le', 'line 1 has a NUL character, as in UTF-16 without a byte-order mark'],
-])('a token file in %s is refused with the place, and not quoted', (encoding, place) => {
+test('a token file in UTF-16 without a mark is refused with the place, and not quoted', () => {
+  const place = 'line 1 has a NUL character, as in UTF-16 without a byte-order mark';
   const file = join(root, 'other');
-  writeFileSync(file, LINES.join('\n'), encoding);
+  writeFileSync(file, LINES.join('\n'), 'utf16le');
   expect(() => tokensOf(file, '--http-token-file')).toThrow(
     new UsageError(
       `--http-token-file: cannot read ${file}: ${place}; save the file as text in UTF-8`,

@@ -6,6 +6,9 @@
 /** Length of the longest byte-order mark. */
 export const BOM_BYTES_MAX = 3;
 
+/** 'replace' puts U+FFFD in their place. That is only for formats whose values are ASCII, and which ignore all other text. */
+type InvalidBytes = 'refuse' | 'replace';
+
 /** The message names the place, and never quotes the text, which may be a secret. The caller adds file name and remedy. */
 export class InvalidText extends Error {
   /** Where the invalid bytes were noticed in the chunk; undefined = the fault is a NUL character. */
@@ -18,9 +21,9 @@ export class InvalidText extends Error {
 }
 
 /** Returns the text of a file for which no option names an encoding. Throws an Error with the place and the remedy. */
-export function decodeText(bytes: Uint8Array): string {
+export function decodeText(bytes: Uint8Array, invalid: InvalidBytes = 'refuse'): string {
   try {
-    return new ChunkDecoder(bytes).decode(bytes, true);
+    return new ChunkDecoder(bytes, undefined, invalid).decode(bytes, true);
   } catch (cause) {
     if (!(cause instanceof InvalidText)) throw cause;
     throw new Error(`${cause.message}; save the file as text in UTF-8`, { cause });
@@ -38,10 +41,11 @@ export class ChunkDecoder {
   #character = 1;
 
   /** `head` has at least the first BOM_BYTES_MAX bytes of the file, or all. `encoding` is the one that the user has named. */
-  constructor(head: Uint8Array, encoding?: string) {
+  constructor(head: Uint8Array, encoding?: string, invalid: InvalidBytes = 'refuse') {
     const chosen = encodingFromBom(head) ?? encoding ?? 'utf-8';
-    this.#decoder = new TextDecoder(chosen, { fatal: true });
-    this.#follower = new TextDecoder(chosen, { fatal: true });
+    const options = { fatal: invalid === 'refuse' };
+    this.#decoder = new TextDecoder(chosen, options);
+    this.#follower = new TextDecoder(chosen, options);
     this.#isNamed = encoding !== undefined;
   }
 

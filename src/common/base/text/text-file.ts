@@ -3,9 +3,12 @@ import { decodeText } from './text-decoding.ts';
 /** A comment begins with `#`, at the start of a line or after a space. */
 const COMMENT = /(?:^|\s)#.*/s;
 
-/** Returns the text of a file with settings, such as keys or tokens, with LF as line ends. Throws like `decodeText`. */
+/**
+ * Returns the text of a file with keys, tokens or certificates, with LF as line ends. These are ASCII, but a comment may
+ * have any bytes: `openssl pkcs12` writes names in Latin-1. Throws like `decodeText`.
+ */
 export function settingsText(bytes: Uint8Array): string {
-  return decodeText(bytes).replace(/\r\n?/g, '\n');
+  return decodeText(bytes, 'replace').replace(/\r\n?/g, '\n');
 }
 
 /** A line of a file that has one value per line. */
