@@ -63,3 +63,9 @@ export interface Callback {
   readonly callback: keyof Callbacks;
   readonly args: readonly unknown[];
 }
+
+/** The last statement that the transaction of connection `id` has run on the caller's thread. */
+export interface LatestStatement {
+  readonly id: number;
+  readonly sql: string;
+}

@@ -17,7 +17,7 @@ export interface Loan {
 }
 
 /** An open transaction that has borrowed the write lock, as a driver sees it that runs statements on another thread. */
-export type BorrowedTransaction = Pick<Writing, 'loan' | 'transaction' | 'isCovered'>;
+export type BorrowedTransaction = Pick<Writing, 'loan' | 'transaction' | 'progress' | 'isCovered'>;
 
 /** The state 'writing' of a `BorrowingStream`: a transaction has the write lock, and its pages are on this thread. */
 export class Writing {

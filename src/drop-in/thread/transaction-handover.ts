@@ -42,6 +42,11 @@ export class TransactionHandover {
     return handed?.state === 'accepted' ? 'accepted' : undefined;
   }
 
+  /** Lets the client tell the leader what the transaction has done last. */
+  noteLatest(sql: string): void {
+    if (this.#offered !== undefined) this.#offered.progress.unreported = sql;
+  }
+
   /** The client may have ended the transaction meanwhile. The next statement finds that out, and needs the record. */
   take({ id, from, to, bytes, writes, samples, counters, attempt }: Report): void {
     this.#handed ??= new HandedTransaction(this.#caller, id, must(this.#offered));

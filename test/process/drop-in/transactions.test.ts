@@ -126,6 +126,19 @@ describe.for(['leader', 'follower'] as const)('on a %s', PATIENT, (role) => {
     expect(await run.stored()).toBe(1_000);
   });
 
+  test('an operator sees the last statement of a transaction that awaits something', async () => {
+    await using run = await start(
+      role,
+      `db.exec('BEGIN'); fill(20);
+      while (!isAllowed('seen')) await new Promise((resolve) => setTimeout(resolve, 10));
+      db.exec('ROLLBACK');`,
+    );
+    const activity = async (): Promise<string> => JSON.stringify(await run.db.cluster.activity());
+    await expect.poll(activity, { timeout: 60_000 }).toContain('INSERT INTO t (x) VALUES (?)');
+    run.allow('seen');
+    await run.succeeds();
+  });
+
   test('a transaction is replayed after a failover, with the values and rows as they were', async () => {
     await using run = await start(
       role,
