@@ -58,8 +58,6 @@ export class KeptRows {
   readonly #refilledAt: number;
   /** Whether a statement since the DROP has named their table, and so may have seen them. */
   #isUsed = false;
-  /** Whether the migration has emptied or dropped their table. */
-  #isCleared = false;
   #putBack: QuorateError | undefined;
 
   /** Call this before the DROP of the table `dropped`. `loss` is one of its `hits`, which are all that it leaves out. */
@@ -81,6 +79,11 @@ export class KeptRows {
       : Number.POSITIVE_INFINITY;
   }
 
+  /** Whether the migration has emptied or dropped every table that had them. */
+  get #isCleared(): boolean {
+    return this.#holders.size === 0;
+  }
+
   /** Call this before each later statement. Throws MIGRATION_FAILED if it may put the rows or their references back. */
   prepareFor(statement: ParsedStatement): void {
     const { change, selected, words } = statement;
@@ -88,7 +91,6 @@ export class KeptRows {
     const target = 'table' in change ? this.#context.lineage.of(change.table) : undefined;
     if (change.kind === 'drop-table' || (change.kind === 'delete' && !change.where)) {
       if (target !== undefined) this.#holders.delete(target);
-      this.#isCleared = this.#holders.size === 0;
       return;
     }
     this.#isUsed ||= words.some(({ text }) => text === this.#rows.name);
