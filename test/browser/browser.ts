@@ -21,13 +21,20 @@ const ALONE = [
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
 ];
 
+/** Playwright's options, such as `timezoneId` and `clientCertificates`. */
+export type BrowserOptions = NonNullable<Parameters<typeof chromium.launchPersistentContext>[1]>;
+
 /** `profile`: a directory of its own. */
-export function openBrowser(profile: string): Promise<BrowserContext> {
+export function openChromium(
+  profile: string,
+  options: BrowserOptions = {},
+): Promise<BrowserContext> {
   return chromium.launchPersistentContext(profile, {
     ...(CHROMIUM === undefined ? {} : { executablePath: CHROMIUM }),
     args: ALONE,
     headless: true,
     viewport: DESK,
+    ...options,
   });
 }
 

@@ -1,66 +1,33 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import process from 'node:process';
-import type { BrowserContext, Locator, Page } from 'playwright-core';
+import type { Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { ClusterReport } from '../../src/dashboard/public.ts';
 import { freePort } from '../support/processes/processes.ts';
 import { Program, startProgram } from '../support/processes/program.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { CHROMIUM, DESK, openBrowser, PHONE } from './browser.ts';
+import { CHROMIUM, DESK, PHONE } from './browser.ts';
 import { Stage } from './stage.ts';
+import { SCREENSHOTS, Tab } from './tab.ts';
 
-/* The dashboard in a real browser. With SCREENSHOTS=DIRECTORY it also keeps what it sees. */
+/* The dashboard of a cluster, in a real browser. */
 
 const root = directoryForFile('browser');
-const pictures = process.env.SCREENSHOTS;
-const faults: string[] = [];
 let stage: Stage;
-let browser: BrowserContext;
+let tab: Tab;
 let page: Page;
-
-async function keep(name: string): Promise<void> {
-  if (pictures === undefined) return;
-  await page.waitForTimeout(300);
-  await page.screenshot({ path: join(pictures, `${name}.png`) });
-}
-
-const button = (name: string): Locator => page.getByRole('button', { name, exact: true });
-
-async function open(view: string): Promise<void> {
-  await page.getByRole('navigation', { name: 'Views' }).getByText(view, { exact: true }).click();
-}
-
-async function type(sql: string): Promise<void> {
-  await page.getByRole('textbox', { name: 'SQL' }).click();
-  await page.keyboard.press('Control+A');
-  await page.keyboard.insertText(sql);
-}
 
 describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
   beforeAll(async () => {
-    if (pictures !== undefined) mkdirSync(pictures, { recursive: true });
-    [stage, browser] = await Promise.all([
-      Stage.open(root, ['--http-dashboard', 'write'], pictures === undefined ? 0 : 9001),
-      openBrowser(join(root, 'profile')),
+    [stage, tab] = await Promise.all([
+      Stage.open(root, ['--http-dashboard', 'write'], SCREENSHOTS === undefined ? 0 : 9001),
+      Tab.launch(root),
     ]);
-    page = browser.pages()[0] ?? (await browser.newPage());
-    await page.addInitScript(
-      `document.addEventListener('securitypolicyviolation', ({ effectiveDirective, blockedURI }) => {
-        if (effectiveDirective !== 'style-src-attr') console.error('refused:', effectiveDirective, blockedURI);
-      })`,
-    );
-    page.on('pageerror', (error) => faults.push(String(error)));
-    page.on('console', (message) => {
-      // Chromium itself puts styles on what is typed over coloured text. The policy refuses them, and the editor draws the text anew.
-      const isTyping = message.text().startsWith('Applying inline style');
-      if (message.type() === 'error' && !isTyping)
-        faults.push(`${message.text()} (${message.location().url})`);
-    });
+    page = tab.page;
   });
 
   afterAll(async () => {
-    await browser?.close();
+    await tab?.close();
     await stage?.close();
     await Program.killAll();
   });
@@ -69,14 +36,14 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await page.goto(stage.nodes[0].url);
     await page.getByRole('heading', { name: 'Healthy' }).waitFor();
     expect(await page.locator('.member').count()).toBe(3);
-    if (pictures !== undefined) await page.waitForTimeout(15_000);
-    await keep('dashboard');
+    if (SCREENSHOTS !== undefined) await page.waitForTimeout(15_000);
+    await tab.keep('dashboard');
   });
 
   test('SQL is completed, run, planned and drawn', async () => {
-    await open('SQL');
+    await tab.open('SQL');
     await page.getByRole('combobox', { name: 'Database' }).selectOption('shop');
-    await type('SELECT * FROM custo');
+    await tab.type('SELECT * FROM custo');
     // Names of tables are offered to whoever types once the page has been told them.
     const isOffered = async (): Promise<boolean> => {
       await page.keyboard.press('Backspace');
@@ -88,21 +55,21 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
       );
     };
     await expect.poll(isOffered).toBe(true);
-    await keep('completion');
+    await tab.keep('completion');
     await page.keyboard.press('Escape');
-    await type('SELECT name, sold FROM sales ORDER BY sold DESC');
+    await tab.type('SELECT name, sold FROM sales ORDER BY sold DESC');
     await page.keyboard.press('Control+Enter');
     await page.getByRole('cell', { name: 'Lamp' }).waitFor();
     const alignments = await page.evaluate(
       "[...document.querySelectorAll('.result tr:first-child > *')].map((cell) => getComputedStyle(cell).textAlign)",
     );
     expect(alignments).toEqual(['left', 'right', 'left', 'right']);
-    await button('Chart').click();
+    await tab.button('Chart').click();
     await page.locator('.bars').waitFor();
-    await keep('sql');
-    await button('Plan').click();
+    await tab.keep('sql');
+    await tab.button('Plan').click();
     await page.getByText('reads every row').first().waitFor();
-    await keep('plan');
+    await tab.keep('plan');
   });
 
   test('a link that somebody else has made runs nothing', async () => {
@@ -111,44 +78,44 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await page.goto(`${stage.nodes[0].url}/dashboard/#/sql?database=shop&sql=${sql}`);
     await page.getByText('press Run').waitFor();
     expect(await page.getByRole('cell').count()).toBe(0);
-    await button('Run').click();
+    await tab.button('Run').click();
     await page.getByRole('cell', { name: '42' }).waitFor();
-    await type('SELECT count(*) + 70 FROM notes');
-    await button('Run').click();
+    await tab.type('SELECT count(*) + 70 FROM notes');
+    await tab.button('Run').click();
     await page.getByRole('cell', { name: '72' }).waitFor();
   });
 
   test('a click on a table shows its rows', async () => {
-    await open('Data');
+    await tab.open('Data');
     await page.getByRole('link', { name: 'shop', exact: true }).click();
     await page.getByRole('link', { name: 'notes', exact: true }).click();
     await page.getByText('2 rows').waitFor();
   });
 
   test('a pragma that changes a setting can be explained', async () => {
-    await type('EXPLAIN PRAGMA recursive_triggers = 1');
-    await button('Run').click();
+    await tab.type('EXPLAIN PRAGMA recursive_triggers = 1');
+    await tab.button('Run').click();
     await page.getByRole('cell', { name: 'Halt' }).first().waitFor();
   });
 
   test('HTML in a value stays text', async () => {
-    await type('SELECT text FROM notes WHERE id = 1');
-    await button('Run').click();
+    await tab.type('SELECT text FROM notes WHERE id = 1');
+    await tab.button('Run').click();
     await page.getByText('<img src=x').first().waitFor();
     expect(await page.locator('main img').count()).toBe(0);
     expect(await page.title()).toBe('Quorate');
   });
 
   test('a query without end can be cancelled, and the next one runs', async () => {
-    await type(
+    await tab.type(
       'WITH RECURSIVE c (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM c) SELECT max(n) FROM c',
     );
-    await button('Run').click();
+    await tab.button('Run').click();
     await page.getByText('Running for').waitFor();
-    await button('Cancel').click();
+    await tab.button('Cancel').click();
     await page.getByText('cancelled').waitFor();
-    await type('SELECT 40 + 2');
-    await button('Run').click();
+    await tab.type('SELECT 40 + 2');
+    await tab.button('Run').click();
     await page.getByRole('cell', { name: '42' }).waitFor();
   });
 
@@ -161,15 +128,15 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
       for (const colorScheme of ['light', 'dark'] as const) {
         await page.emulateMedia({ colorScheme });
         for (const view of ['Cluster', 'Data', 'SQL', 'Migrations', 'Activity']) {
-          await open(view);
+          await tab.open(view);
           if (view === 'Data') {
             await page.getByRole('link', { name: 'shop', exact: true }).click();
             await page.getByRole('cell', { name: '400', exact: true }).waitFor();
           }
           if (view === 'SQL') {
             await page.getByRole('combobox', { name: 'Database' }).selectOption('shop');
-            await type('SELECT * FROM orders LIMIT 100');
-            await button('Run').click();
+            await tab.type('SELECT * FROM orders LIMIT 100');
+            await tab.button('Run').click();
             await page.getByText('100 rows').waitFor();
           }
           if (view === 'Migrations') {
@@ -179,7 +146,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
           if (view === 'Activity') await page.getByText('Statements by total time').waitFor();
           const width = Number(await page.evaluate('document.documentElement.scrollWidth'));
           expect(width, `${view}, ${size}`).toBeLessThanOrEqual(viewport.width);
-          await keep(`${view}-${size}-${colorScheme}`);
+          await tab.keep(`${view}-${size}-${colorScheme}`);
         }
       }
     }
@@ -190,13 +157,13 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
   test('a forgotten transaction is found and cancelled', async () => {
     const forgotten = await stage.database.transaction('write', { idleMs: 60_000 });
     await forgotten.execute("insert into notes (text) values ('a secret')");
-    await open('Cluster');
+    await tab.open('Cluster');
     await page.getByRole('link', { name: 'Show the transaction' }).click();
     await page.getByText('WRITES TO shop ARE BLOCKED').waitFor();
     const row = page.getByRole('row', { name: /holds the lock.*into notes/ });
     await row.waitFor();
     expect(await page.content()).not.toContain('a secret');
-    await keep('forgotten-transaction');
+    await tab.keep('forgotten-transaction');
     const { x = 0, width = Number.POSITIVE_INFINITY } = (await row.boundingBox()) ?? {};
     expect(x + width, 'the button is in view').toBeLessThan(DESK.width);
     page.once('dialog', (dialog) => dialog.accept());
@@ -224,23 +191,23 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
       }));
       await route.fulfill({ json: { ...report, members } });
     });
-    await open('Cluster');
+    await tab.open('Cluster');
     await page.getByRole('cell', { name: 'key 0123456789abcdef' }).first().waitFor();
     const hidden =
       "(({ scrollWidth: all, clientWidth: shown }) => all - shown)(document.querySelector('.members'))";
     expect(await page.evaluate(hidden)).toBe(0);
     await page.locator('.members').scrollIntoViewIfNeeded();
-    await keep('members');
+    await tab.keep('members');
     await page.unrouteAll({ behavior: 'wait' });
     await page.locator('.member', { hasText: stage.nodes[0].address }).waitFor();
   });
 
   test('a click makes another member the leader', async () => {
-    await open('Cluster');
+    await tab.open('Cluster');
     const next = page.locator('.member', { hasText: 'Voter' }).first();
     const address = (await next.locator('.address').textContent()) ?? '';
     await next.click();
-    await button('Make leader').click();
+    await tab.button('Make leader').click();
     await page.locator('.member.leader', { hasText: address }).waitFor();
   });
 
@@ -264,20 +231,20 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await page.locator('.member.leader').waitFor();
     expect(await page.locator('.member.leader .address').textContent()).not.toBe(leader.address);
     await page.getByText('restart the node').waitFor();
-    if (pictures !== undefined) await page.waitForTimeout(6_000);
-    await keep('failover');
+    if (SCREENSHOTS !== undefined) await page.waitForTimeout(6_000);
+    await tab.keep('failover');
   });
 
   test('nothing has failed on the page', () => {
-    expect(faults).toEqual([]);
+    expect(tab.faults).toEqual([]);
   });
 
   test('every view tells one failed member from an outage', async () => {
     const expectEverywhere = async (kind: string, title: string): Promise<void> => {
       for (const view of ['Data', 'SQL', 'Migrations', 'Activity', 'Cluster']) {
-        await open(view);
+        await tab.open(view);
         await page.locator(`.${kind}[role=status]`, { hasText: title }).waitFor();
-        await keep(`${view}-${kind}`);
+        await tab.keep(`${view}-${kind}`);
       }
     };
     await expectEverywhere('degraded', 'Needs attention');
@@ -291,7 +258,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await own?.program.stop('SIGKILL');
     await page.getByText('the data below is out of date').waitFor();
     expect(await page.locator('.member').count()).toBe(3);
-    await keep('alone');
+    await tab.keep('alone');
   });
 
   test('a port with tokens asks for one', async () => {
@@ -301,8 +268,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await startProgram(join(root, 'guarded'), ['--http', http, '--http-token-file', tokens]);
     await page.goto(`http://${http}`);
     for (const token of ['wrong', 'secret']) {
-      await page.getByLabel('Token').fill(token);
-      await button('Open').click();
+      await tab.signIn(token);
       if (token === 'wrong') await page.getByText('the access token is invalid').waitFor();
     }
     await page.getByRole('heading', { name: 'Healthy' }).waitFor();

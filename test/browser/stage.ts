@@ -12,6 +12,21 @@ export interface StageNode {
   readonly url: string;
 }
 
+/** Starts one node with a dashboard, which is enough for most tests. `Program.killAll` ends it. */
+export async function startNode(
+  directory: string,
+  options: readonly string[] = [],
+  port?: number,
+): Promise<StageNode> {
+  const http = `127.0.0.1:${await freePort()}`;
+  const { program, address } = await startProgram(
+    directory,
+    ['--http', http, '--election-timeout', ELECTION_TIMEOUT, ...options],
+    `127.0.0.1:${port ?? (await freePort())}`,
+  );
+  return { program, address, url: `http://${http}` };
+}
+
 /** Three nodes with a dashboard each, data, and somebody who writes all the time. */
 export class Stage {
   readonly nodes: readonly StageNode[];
@@ -31,15 +46,9 @@ export class Stage {
   static async open(root: string, options: readonly string[] = [], firstPort = 0): Promise<Stage> {
     const nodes: StageNode[] = [];
     for (const place of [0, 1, 2]) {
-      const given = firstPort === 0 ? await freePort() : firstPort + place;
-      const http = `127.0.0.1:${await freePort()}`;
+      const port = firstPort === 0 ? undefined : firstPort + place;
       const join_ = place === 0 ? [] : ['--join', nodes[0].address];
-      const { program, address } = await startProgram(
-        join(root, String(place)),
-        ['--http', http, '--election-timeout', ELECTION_TIMEOUT, ...join_, ...options],
-        `127.0.0.1:${given}`,
-      );
-      nodes.push({ program, address, url: `http://${http}` });
+      nodes.push(await startNode(join(root, String(place)), [...join_, ...options], port));
     }
     const stage = new Stage(nodes);
     await fill(stage.database);
