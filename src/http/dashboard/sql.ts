@@ -12,6 +12,7 @@ import type { Cell, SqlReport, StatementReport } from '../../dashboard/public.ts
 import { failureOf } from '../hrana/hrana-failure.ts';
 import { reading } from '../hrana/read-only.ts';
 import { withDatabase } from '../http-context.ts';
+import { cellOf, sizeOf } from './cells.ts';
 import { type Call, mayChange } from './dashboard-call.ts';
 
 /** Maximum number of rows shown. A person reads no more, and a query can use LIMIT and OFFSET. */
@@ -165,33 +166,4 @@ class ShownRows {
     }
     this.#enough.abort();
   }
-}
-
-/** Maximum length shown: characters of a text, or bytes of a blob. */
-const TEXT_SHOWN = 16 * 1024;
-const BLOB_SHOWN = 64;
-
-/** Converts a value to a table cell for the page. Long texts and blobs are truncated and carry their full length. */
-function cellOf(value: Value): Cell {
-  if (typeof value === 'string') {
-    if (value.length <= TEXT_SHOWN) return value;
-    return { kind: 'text', text: value.slice(0, TEXT_SHOWN), length: value.length };
-  }
-  if (typeof value === 'bigint') {
-    const number = Number(value);
-    return Number.isSafeInteger(number) ? number : { kind: 'integer', text: String(value) };
-  }
-  if (typeof value === 'number') {
-    // Whole and infinite floats are sent as text, because JSON turns 2.0 into 2 and has no infinity.
-    if (Number.isFinite(value) && !Number.isInteger(value)) return value;
-    return { kind: 'real', text: Number.isInteger(value) ? value.toFixed(1) : String(value) };
-  }
-  if (value === null) return null;
-  const text = Buffer.from(value.subarray(0, BLOB_SHOWN)).toString('hex');
-  return { kind: 'blob', text, length: value.length };
-}
-
-function sizeOf(cell: Cell): number {
-  if (typeof cell === 'string') return cell.length + 3;
-  return cell !== null && typeof cell === 'object' ? cell.text.length + 40 : 12;
 }
