@@ -20,6 +20,7 @@ export const COMMANDS: ReadonlyMap<string, () => Promise<Command>> = new Map([
   ['migrate', async () => (await import('./migrate/migrate.ts')).migrateCommand],
   ['backup', async () => (await import('./backups/backup.ts')).backupCommand],
   ['restore', async () => (await import('./backups/restore.ts')).restoreCommand],
+  ['import', async () => (await import('./import/command.ts')).importCommand],
   ['lines', async () => (await import('./backups/lines.ts')).linesCommand],
   ['copy', async () => (await import('./backups/copy.ts')).copyCommand],
   ['delete', async () => (await import('./administration/delete.ts')).deleteCommand],
