@@ -7,6 +7,8 @@ export interface CheckThreadData {
   readonly integrity: boolean;
   /** True if somebody waits for the integrity check alone. The thread then keeps its priority, and `sha256` is ''. */
   readonly isUrgent?: boolean | undefined;
+  /** Whether to look for rows above the limit `valueBytes`, which only another program can have written. */
+  readonly findsLargeRows?: boolean | undefined;
   readonly files: readonly string[];
   /** A cell in shared memory, to which the thread adds the bytes that it reads. */
   readonly bytesRead?: Float64Array | undefined;
@@ -20,6 +22,8 @@ export interface CheckedFile {
   readonly sha256: string;
   /** First problem that `pragma integrity_check` finds; undefined = none. */
   readonly problem: string | undefined;
+  /** With `findsLargeRows`: a table that has such a row, and the row's size. The integrity check has not run then. */
+  readonly largeRow?: { readonly table: string; readonly bytes: number };
 }
 
 export function sharedCounter(): Float64Array {

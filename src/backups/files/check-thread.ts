@@ -3,9 +3,9 @@ import { closeSync, openSync, readSync, statSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import process from 'node:process';
 import { parentPort, workerData } from 'node:worker_threads';
-import { messageOf, must, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
+import { LIMITS, messageOf, must, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
 import { StoredFile } from '../../common/platform/index.ts';
-import type { Engine } from '../../core/engine/index.ts';
+import { type Engine, InternalSql } from '../../core/engine/index.ts';
 import { filePages, type PageSource } from '../../core/pages/index.ts';
 import { createEngine } from '../../host/index.ts';
 import type { CheckedFile, CheckThreadData } from './check-files.ts';
@@ -27,21 +27,35 @@ function pagesOf(file: StoredFile): PageSource {
 /** The SQLite instance for all checks, since each instance takes megabytes. It is replaced if a check throws. */
 let shared: Engine | undefined;
 
-/** Returns the first problem that SQLite finds in a file, or undefined. */
-function problemOf(path: string): string | undefined {
+/** A row that claims to be larger than its file is damage, which the integrity check reports. */
+const LARGE_ROW = 'select name, mx_payload from dbstat where mx_payload between ? and ? limit 1';
+
+type Findings = Pick<CheckedFile, 'problem' | 'largeRow'>;
+
+function inspect(sql: InternalSql, fileBytes: number): Findings {
+  if (findsLargeRows && fileBytes > LIMITS.valueBytes) {
+    const row = sql.first(LARGE_ROW, LIMITS.valueBytes + 1, fileBytes);
+    if (row !== undefined)
+      return { problem: undefined, largeRow: { table: String(row[0]), bytes: Number(row[1]) } };
+  }
+  const statement = must(sql.connection.prepare('pragma integrity_check'));
+  const result = statement.step() ? statement.text(0) : 'integrity_check returned no result';
+  return { problem: result === 'ok' ? undefined : result };
+}
+
+function findingsOf(path: string): Findings {
   const file = new StoredFile(path, encryptionKey);
   shared ??= createEngine();
   const engine = shared;
   try {
     const connection = engine.open(pagesOf(file), { readOnly: true });
-    const statement = must(connection.prepare('pragma integrity_check'));
-    const result = statement.step() ? statement.text(0) : 'integrity_check returned no result';
+    const findings = inspect(new InternalSql(connection), file.sizeBytes);
     connection.close();
-    return result === 'ok' ? undefined : result;
+    return findings;
   } catch (error) {
     engine.abandon();
     shared = undefined;
-    return messageOf(error);
+    return { problem: messageOf(error) };
   } finally {
     file.close();
   }
@@ -66,6 +80,7 @@ function hashOf(path: string): Pick<CheckedFile, 'bytes' | 'sha256'> {
 
 const {
   integrity,
+  findsLargeRows,
   files,
   encryptionKey,
   isUrgent,
@@ -76,7 +91,7 @@ const {
 if (process.platform === 'linux' && !isUrgent)
   setPriority(0, Math.max(getPriority(0), LOW_PRIORITY));
 const checked: CheckedFile[] = files.map((path) => ({
-  problem: integrity ? problemOf(path) : undefined,
+  ...(integrity ? findingsOf(path) : { problem: undefined }),
   ...(isUrgent ? { bytes: statSync(path).size, sha256: '' } : hashOf(path)),
 }));
 must(parentPort, 'not a worker thread').postMessage(checked);

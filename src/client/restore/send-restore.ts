@@ -43,6 +43,8 @@ export interface RestoreRequest
   readonly source: PageImages | string;
   /** A check of the source that runs while it is sent. The commit waits for it, and a rejection ends the restore. */
   readonly approval?: Promise<void> | undefined;
+  /** The `contentDigest` that the database must still have at the commit. Otherwise DATABASE_CHANGED is thrown. */
+  readonly expectedContent?: string | undefined;
 }
 
 /** The database handle whose calls carry a restore, so that closing it ends the restore. */
@@ -162,7 +164,7 @@ class RestoreAttempt {
   }
 
   #begin(call: Call): Promise<{ readonly stream: LinkStream; readonly pages: number }> {
-    const { database, source, replaces, tables } = this.#request;
+    const { database, source, replaces, tables, expectedContent } = this.#request;
     const step: RestoreStep =
       typeof source === 'string'
         ? { step: 'begin copy', from: source, replaces, tables }
@@ -174,7 +176,9 @@ class RestoreAttempt {
       try {
         const answer = new JsonResponse();
         await stream.run(this.#runOf(step, answer), call);
-        return { stream, pages: Number(JSON.parse(answer.text).pages) };
+        const { pages, checksContent } = JSON.parse(answer.text);
+        if (expectedContent !== undefined && !checksContent) throw tooOld(endpoint.address);
+        return { stream, pages: Number(pages) };
       } catch (error) {
         stream.close();
         throw hasCode(error, 'SQLITE_ERROR') ? notSupported(endpoint.address) : error;
@@ -222,8 +226,9 @@ class RestoreAttempt {
   }
 
   async #commit(stream: LinkStream, call: Call): Promise<RestoreOutcome> {
-    const { database, signal, repeatMigrations } = this.#request;
-    const commit: RestoreStep = { step: 'commit', refusesRepetition: repeatMigrations !== true };
+    const { database, signal, repeatMigrations, expectedContent } = this.#request;
+    const refusesRepetition = repeatMigrations !== true;
+    const commit: RestoreStep = { step: 'commit', refusesRepetition, expectedContent };
     // Withdraw the commit as `close` does. Unlike an abort, that waits a moment for the leader to tell the outcome.
     const cancelCommit = (): void => call.end(closedError('restore'));
     if (signal?.aborted) cancelCommit();
@@ -308,5 +313,13 @@ function notSupported(address: string): QuorateError {
   return new QuorateError(
     'NOT_SUPPORTED',
     `the leader ${address} runs C dqlite, which cannot restore or copy a database in a running cluster: transfer leadership to a Quorate node`,
+  );
+}
+
+/** Delete this in 0.10.0. */
+function tooOld(address: string): QuorateError {
+  return new QuorateError(
+    'NOT_SUPPORTED',
+    `the leader ${address} runs Quorate 0.8.0, which cannot check that nobody has written to the database meanwhile: finish the upgrade, or transfer leadership to an upgraded node`,
   );
 }

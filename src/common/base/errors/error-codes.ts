@@ -127,6 +127,9 @@ export type KnownErrorCode =
   // `replace` (`--replace`). During a purge, this code means that a client has created the database again: stop that
   // client and repeat the purge.
   | 'DATABASE_EXISTS'
+  // Somebody wrote to the database while `quorate import` was reading from PostgreSQL. The import has changed nothing, since
+  // it would have undone that write. Stop the applications that write to the database, and run the import again.
+  | 'DATABASE_CHANGED'
   // A restore or copy would undo a breaking migration or `contract`, which a running instance would then apply again. Nothing
   // was changed. [Stop the instances first](docs/migrations/undo-a-release.md), or pass `repeatMigrations`
   // (`--repeat-migrations`).

@@ -22,6 +22,8 @@ export type RestoreStep =
       readonly step: 'commit';
       /** Whether the leader refuses if a running instance would repeat a breaking migration. */
       readonly refusesRepetition?: boolean | undefined;
+      /** The leader refuses unless the database still has this `contentDigest`. */
+      readonly expectedContent?: string | undefined;
     };
 
 /** Number of pages that the step 'copy' takes from the other database, and that a client best sends in one step. */
@@ -37,7 +39,8 @@ export function restoreStatement(step: RestoreStep): StatementText {
 
 function valuesOf(step: RestoreStep): readonly Value[] {
   if (step.step === 'pages') return [step.images];
-  if (step.step === 'commit') return step.refusesRepetition === true ? [1n] : [];
+  if (step.step === 'commit')
+    return [BigInt(step.refusesRepetition === true), step.expectedContent ?? null];
   if (step.step !== 'begin' && step.step !== 'begin copy') return [];
   const source = step.step === 'begin' ? BigInt(step.pages) : step.from;
   return [source, BigInt(step.replaces), ...step.tables];
@@ -47,15 +50,18 @@ function valuesOf(step: RestoreStep): readonly Value[] {
 export function readRestoreStep({ sql, parameters }: StatementText): RestoreStep {
   if (parameters.kind !== 'positional' || !sql.startsWith(PREFIX)) throw malformed();
   const step = sql.slice(PREFIX.length);
-  const [first, replaces, ...names] = parameters.values;
+  const [first, second, ...names] = parameters.values;
   if (step === 'copy') return { step };
-  if (step === 'commit') return { step, refusesRepetition: first === 1n };
+  if (step === 'commit') {
+    const expectedContent = typeof second === 'string' ? second : undefined;
+    return { step, refusesRepetition: first === 1n, expectedContent };
+  }
   if (step === 'pages' && isBytes(first) && first.length % PAGE_SIZE_BYTES === 0) {
     return { step, images: first };
   }
   const tables = names.filter((name) => typeof name === 'string');
-  if (typeof replaces !== 'bigint' || tables.length < names.length) throw malformed();
-  const goal = { replaces: replaces !== 0n, tables };
+  if (typeof second !== 'bigint' || tables.length < names.length) throw malformed();
+  const goal = { replaces: second !== 0n, tables };
   if (step === 'begin copy' && typeof first === 'string') return { step, from: first, ...goal };
   if (step !== 'begin' || typeof first !== 'bigint' || first < 1n) throw malformed();
   return { step, pages: Number(first), ...goal };

@@ -16,6 +16,7 @@ import { explain } from '../explanation.ts';
 import type { MachineDatabase } from '../machine-database.ts';
 import type { MachineParts } from '../parts.ts';
 import type { WriterJob, WriterSession } from '../writer-session.ts';
+import { contentDigest } from './content-digest.ts';
 import { definitionsOf, isUnreadable, keepLiveState, readLiveState } from './live-state.ts';
 import { refuseRepetition } from './repeated-migrations.ts';
 import { restoreTables } from './restore-tables.ts';
@@ -72,7 +73,7 @@ function perform(work: RestoreWork, step: RestoreStep): object {
   const staging = job.session.restore;
   if (staging === undefined) throw errorOf(DROPPED);
   staging.checkUsable();
-  if (step.step === 'commit') return commit(work, staging, step.refusesRepetition === true);
+  if (step.step === 'commit') return commit(work, staging, step);
   if (step.step === 'pages') staging.receive(step.images);
   else staging.copy();
   // The members' lower limit counts only at the commit, since it also applies for a moment when a member reconnects.
@@ -107,7 +108,8 @@ function begin(work: RestoreWork, source: number | PageStore, goal: RestoreGoal)
   if (isFullRestore) checkReplacement(work, pages, pages - database.store.head.pages);
   job.session.dropRestore();
   job.session.restore = new Staging(database.store, source, goal);
-  return { pages };
+  // Release 0.8.0 ignores `expectedContent`. Delete this in 0.10.0.
+  return { pages, checksContent: true };
 }
 
 function checkTarget(database: MachineDatabase, { replaces, tables }: RestoreGoal): void {
@@ -155,10 +157,15 @@ function checkReplacement({ state, database }: RestoreWork, pages: number, writt
     throw new QuorateError('SQLITE_FULL', refusal, { rawCode: SQLITE.FULL });
 }
 
-function commit(work: RestoreWork, staging: Staging, refusesRepetition: boolean): object {
+function commit(
+  work: RestoreWork,
+  staging: Staging,
+  { refusesRepetition, expectedContent }: Extract<RestoreStep, { step: 'commit' }>,
+): object {
   const { state, job, database } = work;
   staging.checkComplete();
   checkTarget(database, staging.goal);
+  if (expectedContent !== undefined) checkContent(work, expectedContent);
   // A restore is undone by going back to the entry before its own, so earlier writes must not share that entry.
   state.sealer.sealNow(database);
   const fork = staging.staged.fork();
@@ -177,6 +184,24 @@ function commit(work: RestoreWork, staging: Staging, refusesRepetition: boolean)
     source.connection.close();
   }
   return replacePages(work, staging, fork);
+}
+
+/** Throws DATABASE_CHANGED if the restore would undo a write that its client has not seen. */
+function checkContent({ state, job, database }: RestoreWork, expected: string): void {
+  job.isSureToFinish = true;
+  const connection = database.openPrivate();
+  try {
+    const found = state.guard.run(job, () => contentDigest(new InternalSql(connection)));
+    if (found === expected) return;
+  } catch (error) {
+    throw errorOf(explain(job, connection, state, error));
+  } finally {
+    connection.close();
+  }
+  throw new QuorateError(
+    'DATABASE_CHANGED',
+    `the database ${database.name} was changed during the import, and the import would undo that change: stop the applications that write to it, and run the import again`,
+  );
 }
 
 /** Returns after how many ms the client must repeat the commit; 0 = it goes on. Throws MIGRATION_WOULD_REPEAT. */
