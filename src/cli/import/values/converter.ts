@@ -16,7 +16,7 @@ import {
   type Settings,
   TOOL_HABITS,
 } from './settings.ts';
-import { looksLikeTime, timeConverter } from './times.ts';
+import { checkedDay, looksLikeTime, timeConverter } from './times.ts';
 import {
   ask,
   type Converter,
@@ -136,11 +136,12 @@ function forNumbers(column: Column): Converter | OpenChoice {
   if (kind === 'float' || store === 'rounded') return nearestReal;
   if (affinity === 'real') return exactReal;
   if (store === 'real') return exactNumber;
+  const isWhole = kind === 'integer' || scale === 0;
   // This is how Drizzle stores blob({ mode: 'bigint' }).
-  if (affinity === 'blob' && tool === 'drizzle') return (text) => Buffer.from(text);
+  if (isWhole && affinity === 'blob' && tool === 'drizzle') return (text) => Buffer.from(text);
   if (kind === 'integer' && column.isFile) return integerOfFile;
   if (affinity !== 'integer') return exactNumber;
-  if (kind === 'integer' || scale === 0) return (text) => scaledInteger(text, 0);
+  if (isWhole) return (text) => scaledInteger(text, 0);
   return ask('decimals go into an integer column, for example as cents', 'x100');
 }
 
@@ -226,7 +227,7 @@ function forDays(column: Column): Converter | OpenChoice {
       `text|${column.times}`,
     );
   }
-  return column.affinity === 'integer' ? forTimes(column) : unchanged;
+  return column.affinity === 'integer' ? forTimes(column) : checkedDay;
 }
 
 /** Prisma has no type for a time of day, and puts it on 1970-01-01. */

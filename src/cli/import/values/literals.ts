@@ -5,7 +5,7 @@ const BOOLEANS = new Map<string, number>([
   ...['t', 'true', '1'].map((word) => [word, 1] as const),
   ...['f', 'false', '0'].map((word) => [word, 0] as const),
 ]);
-const STRING_OR_SPACE = /("[^"\\]*(?:\\.[^"\\]*)*")|[ \t\r\n]+/g;
+const [SPACE, QUOTE, BACKSLASH] = [32, 34, 92];
 
 /** Returns 1 or 0, and undefined for a string that is not a boolean. */
 export function parseBoolean(text: string): number | undefined {
@@ -35,7 +35,19 @@ export function parseBytes(text: string): Uint8Array {
 
 /** Removes the spaces that jsonb prints and that no ORM writes. Parsing the JSON would round large numbers. */
 export function compactJson(json: string): string {
-  return json.replace(STRING_OR_SPACE, '$1');
+  let result = '';
+  let copied = 0;
+  let isInString = false;
+  for (let i = 0; i < json.length; i++) {
+    const code = json.charCodeAt(i);
+    if (code === BACKSLASH) i++;
+    else if (code === QUOTE) isInString = !isInString;
+    else if (code <= SPACE && !isInString) {
+      result += json.slice(copied, i);
+      copied = i + 1;
+    }
+  }
+  return result + json.slice(copied);
 }
 
 export function checkedJson(text: string): string {

@@ -4,6 +4,7 @@ import { DAY_MS, instantsIn, offsetMs } from './zone.ts';
 
 const TIME =
   /^(\d{4}-\d\d-\d\d)(?:[T ]((?:[01]\d|2[0-3]):[0-5]\d)(:[0-5]\d)?(?:\.(\d+))? ?(Z|UTC|[-+]\d\d(?::?[0-5]\d){0,2})?)?$/;
+const DAY = /^\d{4}-\d\d-\d\d$/;
 const OFFSET = /^([-+])(\d\d):?(\d\d)?:?(\d\d)?$/;
 const UTC_OFFSETS = new Set(['+00', 'Z', '+00:00', 'UTC']);
 const DAYS_IN_MONTH = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
@@ -23,6 +24,10 @@ const PUNCTUATION = {
 
 export function looksLikeTime(text: string): boolean {
   return TIME.test(text);
+}
+
+export function checkedDay(text: string): string {
+  return DAY.test(text) ? text : refuse('is not a day in the years 1 to 9999');
 }
 
 function twoDigits(text: string, at: number): number {
