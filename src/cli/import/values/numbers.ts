@@ -45,6 +45,14 @@ function placesIfShort(text: string): number {
   return places;
 }
 
+/** Whether a number is short and plain, apart from zeros after its last decimal. Prisma's decimals have 30 places. */
+function hasFewDigits(text: string): boolean {
+  if (text.length <= EXACT_DIGITS || !text.includes('.')) return placesIfShort(text) >= 0;
+  let end = text.length;
+  while (text.charCodeAt(end - 1) === ZERO && text.charCodeAt(end - 2) !== POINT) end--;
+  return placesIfShort(text.slice(0, end)) >= 0;
+}
+
 function asInt64({ sign, digits, power }: Decimal): number | bigint | undefined {
   if (power < 0 || digits.length + power > INT64_DIGITS) return undefined;
   const value = BigInt(sign + digits + '0'.repeat(power));
@@ -72,7 +80,7 @@ export function scaledInteger(text: string, places: number): number | bigint {
 /** Returns the double that prints as the same number. */
 export function exactReal(text: string): number {
   const value = Number(text);
-  if (placesIfShort(text) >= 0) return value;
+  if (hasFewDigits(text)) return value;
   const { digits, power } = parseDecimal(text);
   const printed = Number.isFinite(value) ? parseDecimal(String(value)) : undefined;
   if (printed?.digits === digits && printed.power === power) return value;
@@ -83,7 +91,7 @@ export function exactReal(text: string): number {
 
 /** Returns an integer if 64 bits hold the number, and otherwise the double that prints as it. */
 export function exactNumber(text: string): number | bigint {
-  if (placesIfShort(text) >= 0) return Number(text) + 0;
+  if (hasFewDigits(text)) return Number(text) + 0;
   return asInt64(parseDecimal(text)) ?? exactReal(text);
 }
 

@@ -85,6 +85,20 @@ test('a decimal becomes exactly its cents, or is refused', () => {
   );
 });
 
+test('a decimal is stored only if it reads back with the same digits, however many zeros follow', () => {
+  const convert = converter({ kind: 'decimal' }, 'decimal');
+  const decimal = fc.stringMatching(/^-?[1-9]\d{0,17}(\.\d{0,8}[1-9])?$/);
+  fc.assert(
+    fc.property(decimal, fc.nat(30), (text, zeros) => {
+      const isWhole = !text.includes('.');
+      const padded = text + (isWhole && zeros > 0 ? '.' : '') + '0'.repeat(zeros);
+      const fits = isWhole || String(Number(text)) === text;
+      expect(unlessRefused(convert, padded)?.toString()).toBe(fits ? text : undefined);
+    }),
+    { numRuns: 1000 },
+  );
+});
+
 test('JSON is stored as JSON.stringify writes it', () => {
   const convert = converter({ kind: 'json' }, 'text');
   fc.assert(
