@@ -1,6 +1,7 @@
 import { readSync } from 'node:fs';
 import { type FileHandle, open, realpath, stat } from 'node:fs/promises';
 import {
+  fromUtf8,
   LIMITS,
   messageOf,
   PAGE_SIZE_BYTES,
@@ -9,6 +10,7 @@ import {
   viewOf,
 } from '../../common/base/index.ts';
 import { isPlaceholderContent, keyIdIn } from '../../common/platform/index.ts';
+import { PG_DUMP_ADVICE } from '../../common/sql/index.ts';
 import type { InitialDatabase } from '../../core/node/index.ts';
 import {
   headerPages,
@@ -20,6 +22,7 @@ import {
 import { fileKind } from './file-kind.ts';
 
 const CHUNK_PAGES = 64;
+const PG_DUMP_TITLE = /^--\r?\n-- PostgreSQL database (?:cluster )?dump/;
 const HEADER_BYTES = 100;
 const WAL = 2;
 const UTF8 = 1;
@@ -209,6 +212,7 @@ function otherKind(path: string, head: Uint8Array, sizeBytes: number): string {
   if (typeof kind === 'object') {
     return `it is compressed with ${kind.name}: unpack it first, with ${shellCommand`${kind.command.split(' ')} ${path} > copy.sqlite`}`;
   }
+  if (kind === 'pg-archive' || PG_DUMP_TITLE.test(fromUtf8(head))) return PG_DUMP_ADVICE;
   if (kind === 'text') {
     return `it is a text file, not a SQLite database; if it is an SQL dump, convert it with ${shellCommand`sqlite3 copy.sqlite < ${path}`}`;
   }

@@ -9,8 +9,11 @@ const ARCHIVES = [
   { name: 'zip', magic: 'PK\x03\x04', command: 'unzip -p' },
 ] as const;
 
-/** Kind of a file by its first bytes, for files that people pass as a database or a script. Objects are archives. */
-export type FileKind = 'database' | 'text' | 'unknown' | (typeof ARCHIVES)[number];
+/**
+ * Kind of a file by its first bytes, for files that people pass as a database or a script. Objects are archives.
+ * `pg-archive` is the output of `pg_dump --format=custom`.
+ */
+export type FileKind = 'database' | 'pg-archive' | 'text' | 'unknown' | (typeof ARCHIVES)[number];
 
 /** Control characters that occur in texts: tab to carriage return, and escape. */
 const IN_TEXT: ReadonlySet<number> = new Set([9, 10, 11, 12, 13, 27]);
@@ -20,6 +23,7 @@ const UTF16_MARK = /^(?:\xff\xfe|\xfe\xff)/;
 export function fileKind(head: Uint8Array): FileKind {
   const letters = Buffer.from(head).toString('latin1');
   if (letters.startsWith(SQLITE_MAGIC)) return 'database';
+  if (letters.startsWith('PGDMP\x01')) return 'pg-archive';
   const archive = ARCHIVES.find(({ magic }) => letters.startsWith(magic));
   if (archive !== undefined) return archive;
   const isText =

@@ -14,6 +14,7 @@ export { givenColumns, insertTarget } from './insert-target.ts';
 export * from './insert-values.ts';
 export * from './names.ts';
 export * from './placeholders.ts';
+export * from './postgres-advice.ts';
 export * from './pragma-refusal.ts';
 export * from './pragmas.ts';
 export * from './quote.ts';

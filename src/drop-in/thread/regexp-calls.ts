@@ -60,6 +60,6 @@ async function parses(sql: string, probe: RegexpProbe): Promise<boolean> {
     return true;
   } catch (error) {
     if (!(error instanceof QuorateError) || error.code !== 'SQLITE_ERROR') throw error;
-    return !error.message.endsWith('syntax error');
+    return !error.message.includes(': syntax error');
   }
 }

@@ -6,6 +6,7 @@ import {
   QuorateError,
   shellCommand,
 } from '../../../common/base/index.ts';
+import { PG_DUMP_ADVICE } from '../../../common/sql/index.ts';
 import { UsageError } from '../../../settings/index.ts';
 
 const LINE_FEED = 0x0a;
@@ -87,6 +88,8 @@ function refuseOtherFiles(head: Uint8Array, name: string): void {
     const message = `${name} is compressed with ${kind.name}. To load it, run: ${command}`;
     throw new UndecodableFile(message);
   }
+  if (kind === 'pg-archive')
+    throw new UndecodableFile(`${name} is not a text file. ${PG_DUMP_ADVICE}`);
   if (kind === 'database') {
     throw new UndecodableFile(
       `${name} is a SQLite database, not a text file. Load it as a whole with quorate restore, or add its tables to this database with: sqlite3 FILE .dump | quorate shell …`,
