@@ -22,6 +22,7 @@ export {
   type EachDatabaseResult,
   forEachDatabase,
 } from './each-database.ts';
+export { backupDestination } from './files/backup-destination.ts';
 export { checkWithoutCluster } from './files/check-migrations.ts';
 export { importModule } from './files/import-module.ts';
 export { migrationFiles, migrationsFromFolder } from './files/migration-files.ts';

@@ -8,6 +8,7 @@ export { findArchiveEnd } from './restore/archive-end.ts';
 export { watchArchive } from './restore/archive-watch.ts';
 export { type ClusterBackups, clusterBackups, ownBackups } from './restore/backup-reports.ts';
 export type { BuildProgress } from './restore/build-progress.ts';
+export { EditableCopy } from './restore/editable-copy.ts';
 export { describeLines, keepLine } from './restore/keep-line.ts';
 export { lazyRestore } from './restore/lazy-restore.ts';
 export { moveFile } from './restore/move-file.ts';

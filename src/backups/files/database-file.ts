@@ -193,12 +193,18 @@ function prepare(path: string, pageOne: Uint8Array, sizeBytes: number): void {
       `it has ${pages} pages, but a database can have at most ${LIMITS.databasePages}`,
     );
   }
+  setClusterHeader(pageOne, pages);
+  const problem = pageOneProblem(pageOne, pages);
+  if (problem !== undefined) throw notUsable(path, problem);
+}
+
+/** Sets WAL mode and the page count in a file's header, as the cluster stores them. */
+export function setClusterHeader(pageOne: Uint8Array, pages: number): void {
+  const view = viewOf(pageOne);
   pageOne[18] = WAL;
   pageOne[19] = WAL;
   view.setUint32(28, pages);
   view.setUint32(92, view.getUint32(24));
-  const problem = pageOneProblem(pageOne, pages);
-  if (problem !== undefined) throw notUsable(path, problem);
 }
 
 /** Recognises other files that people mistake for a database, and says how to make a database from them. */

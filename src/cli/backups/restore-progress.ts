@@ -17,7 +17,7 @@ const ERASE_REST_OF_LINE = '\x1b[K';
 export class RestoreProgress {
   readonly #line = new ProgressLine();
   readonly #beganAt = performance.now();
-  readonly #timer = setInterval(() => this.#show(), TICK_MS);
+  readonly #timer = setInterval(() => this.show(), TICK_MS);
   #loggedAt = this.#beganAt;
   #isAsking = false;
   #describe = (): string => 'connecting';
@@ -37,7 +37,8 @@ export class RestoreProgress {
     };
   }
 
-  #show(): void {
+  /** Updates the display. Work that keeps timers from running has to call this itself. */
+  show(): void {
     if (this.#isAsking) return;
     const now = performance.now();
     const text = (): string =>

@@ -1,11 +1,5 @@
-import {
-  DiskError,
-  type DiskFile,
-  isDiskFull,
-  PAGE_SIZE_BYTES,
-  QuorateError,
-} from '../../common/base/index.ts';
-import type { FileLocation } from '../client-context.ts';
+import { DiskError, isDiskFull, PAGE_SIZE_BYTES, QuorateError } from '../../common/base/index.ts';
+import type { FileLocation, NewFile } from '../client-context.ts';
 
 const RUN_PAGES = 64;
 /** Number of pages that a write buffer holds at first. Many databases are no larger. */
@@ -29,7 +23,7 @@ interface PageRun {
 export class BackupFile {
   readonly #location: FileLocation;
   #name: string;
-  readonly #file: DiskFile;
+  readonly #file: NewFile;
   #run: PageRun | undefined;
   #waitingBytes = 0;
   /** Number of pages written so far. A page that arrives twice is counted twice. */
@@ -37,7 +31,7 @@ export class BackupFile {
   #last: Promise<void> = Promise.resolve();
   #failure: QuorateError | undefined;
 
-  private constructor(location: FileLocation, temporary: string, file: DiskFile) {
+  private constructor(location: FileLocation, temporary: string, file: NewFile) {
     this.#location = location;
     this.#name = temporary;
     this.#file = file;

@@ -191,7 +191,14 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
     if (backupDestination === undefined)
       throw invalidArgument('this client cannot write backups, because it has no access to files');
     checkBackupOptions(options);
-    const place = backupDestination(toFile);
+    return await this.backupTo(backupDestination(toFile), options);
+  }
+
+  /** Like `backup`, for a file that need not have a path. */
+  async backupTo(
+    place: () => Promise<FileLocation>,
+    options: BackupOptions,
+  ): Promise<BackupResult> {
     const call = this.begin(options, options.timeoutMs ?? Number.POSITIVE_INFINITY);
     try {
       let index = logIndex(0);

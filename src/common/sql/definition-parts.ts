@@ -36,15 +36,21 @@ export function copiedQuery(sql: string): string | undefined {
   return sql.slice(words[findOutside(words, ['as'])].end);
 }
 
+/** Splits CREATE TRIGGER into its text up to and including BEGIN, and its statements, each with its semicolon. */
+export function splitTrigger(sql: string): { head: string; statements: string[] } {
+  const words = wordsOf(sql);
+  const { end } = words[find(words, ['begin'], find(words, ['on']))];
+  const statements = splitStatements(sql.slice(end)).filter((each) => firstKeyword(each) !== 'END');
+  return { head: sql.slice(0, end), statements };
+}
+
 function triggerParts(sql: string, words: readonly Word[]): string[] {
   const on = find(words, ['on']);
   const name = isAt(words, on + 2, '.') ? on + 3 : on + 1;
   const table = sql.slice(words[on + 1].start, words[name].end);
   const begin = find(words, ['begin'], on);
   const when = find(words, ['when'], on);
-  const parts = splitStatements(sql.slice(words[begin].end))
-    .filter((statement) => firstKeyword(statement) !== 'END')
-    .map((statement) => compilable(statement, table));
+  const parts = splitTrigger(sql).statements.map((statement) => compilable(statement, table));
   if (when < 0 || when > begin) return parts;
   const condition = sql.slice(words[when].end, words[begin].start);
   return [`SELECT ${compilable(condition, table)}`, ...parts];

@@ -9,7 +9,10 @@ const TABLES = "SELECT name FROM pragma_table_list WHERE schema = 'main' AND typ
 const found = new WeakMap<Connection, { schema: number; tables: ReadonlyMap<string, string> }>();
 
 /** Whether a table of the schema that SQLite has loaded has AUTOINCREMENT. Its counter begins only with its first row. */
-export function hasAutoincrement({ library, db }: Connection, table: string): boolean {
+export function hasAutoincrement(
+  { library, db }: Pick<Connection, 'library' | 'db'>,
+  table: string,
+): boolean {
   const { exports, out } = library;
   const [main, rowid] = ['main', 'rowid'].map((each) => library.constantText(each));
   const name = library.allocateText(table);

@@ -116,7 +116,7 @@ function trimFunction(library: SqliteLibrary, name: string, side: Side): SqlFunc
   });
 }
 
-function soundexFunction(library: SqliteLibrary): SqlFunction {
+export function soundexFunction(library: SqliteLibrary): SqlFunction {
   return library.sqlFunction('soundex', 1, FUNCTION.pure, (context, first) => {
     const text = argumentAt(library, first) ?? { start: 0, length: 0 };
     library.answer(context, 'text', Buffer.from(soundex(viewOf(library.buffer, text))));

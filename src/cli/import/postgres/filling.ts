@@ -1,0 +1,142 @@
+import { NOW_MS, quoteIdentifier, ROW_LOG, sameName } from '../../../common/sql/index.ts';
+import type { RestoreProgress } from '../../backups/restore-progress.ts';
+import { fromClause } from './catalog.ts';
+import { type Findings, ImportRefusal } from './findings.ts';
+import { checkForeignKeys } from './foreign-keys.ts';
+import type { TablePlan, Target } from './plan.ts';
+import { RowWriter } from './row-writer.ts';
+import { SearchIndexes } from './search-indexes.ts';
+import type { Snapshot } from './snapshot.ts';
+
+/** Unique indexes stay in place, so that a violation names its row. */
+const PLAIN_INDEXES = `select name, sql from sqlite_schema join pragma_index_list(?) using (name)
+  where type = 'index' and not "unique" order by sqlite_schema.rowid`;
+const KEY_COLUMN = 'select name from pragma_table_info(?) where pk = 1';
+const IS_LOGGED = `select 1 from sqlite_schema
+  where type = 'trigger' and tbl_name = ? collate nocase and name glob '${ROW_LOG}_*'`;
+/** Leaves one entry that no feed has seen. Feeds then fail with CHANGES_LOST, instead of missing the imported rows. */
+const RESTART_LOG = `
+  insert into ${ROW_LOG} (number, offset, name, columns)
+    select max(ifnull(max(number), 0) + 1, ${NOW_MS} * 1000), 0, '', '[]' from ${ROW_LOG};
+  delete from ${ROW_LOG} where number < last_insert_rowid()`;
+/** The number of rows of each index that ANALYZE looks at, as SQLite recommends. */
+const ANALYSIS_ROWS = 1000;
+
+/** Fills the tables of a copy of the database. Methods throw ImportRefusal, after which the copy must be discarded. */
+export class Filling {
+  /** The number of rows that were copied. */
+  rows = 0;
+  readonly plans: readonly TablePlan[];
+  readonly #target: Target;
+  readonly #notes: Findings;
+  readonly #progress: RestoreProgress;
+  readonly #search: SearchIndexes;
+  /** The names and definitions of the indexes that were dropped, since building them afterwards is faster. */
+  readonly #indexes: string[][] = [];
+
+  constructor(
+    target: Target,
+    plans: readonly TablePlan[],
+    notes: Findings,
+    progress: RestoreProgress,
+  ) {
+    this.plans = plans;
+    this.#target = target;
+    this.#notes = notes;
+    this.#progress = progress;
+    target.onProgress(() => progress.show());
+    target.disableTriggers();
+    // Foreign keys are checked at the end, so that rows and tables may refer to each other in any order.
+    target.execute('PRAGMA foreign_keys = OFF; BEGIN');
+    this.#search = new SearchIndexes(target, this.#tables);
+  }
+
+  get #tables(): string[] {
+    return this.plans.map(({ name }) => name);
+  }
+
+  /** Replaces the rows and the counter of each table with those of PostgreSQL. */
+  async copyRows(snapshot: Snapshot): Promise<void> {
+    const target = this.#target;
+    for (const table of this.#tables.toReversed())
+      target.execute(`delete from ${quoteIdentifier(table)}`);
+    // A sequence may be refused to a role that can read the rows. That should show before the long work.
+    for (const plan of this.plans) await this.#carrySequences(snapshot, plan);
+    for (const [at, plan] of this.plans.entries()) {
+      const { name, source, columns } = plan;
+      const hasTriggers = this.#search.hasTriggers(name);
+      this.#dropIndexes(name);
+      const writer = new RowWriter(target, plan, hasTriggers);
+      const place = `${name} (table ${at + 1} of ${this.plans.length})`;
+      this.#progress.follow(() => `${place}: ${writer.count.toLocaleString('en-US')} rows`);
+      const selected = columns.map((each) =>
+        each.source.printed(quoteIdentifier(each.source.name)),
+      );
+      await snapshot.scan(`select ${selected} from ${fromClause(source)}`, (row) =>
+        writer.write(row),
+      );
+      this.#checkCount(name, writer.count);
+      this.rows += writer.count;
+    }
+  }
+
+  /** Builds the indexes, checks the foreign keys, and commits. */
+  finish(): void {
+    const target = this.#target;
+    for (const [name, definition] of this.#indexes) {
+      this.#begin(`building the index ${name}`);
+      target.execute(definition);
+    }
+    this.#search.rebuildOthers((name) => this.#begin(`building the full-text index ${name}`));
+    this.#begin('checking foreign keys');
+    checkForeignKeys(target, this.#tables);
+    const logged = this.#tables.filter((table) => target.rows(IS_LOGGED, table).length > 0);
+    for (const table of logged)
+      this.#notes.add('change feeds must start again with after: 0', table);
+    if (logged.length > 0) target.execute(RESTART_LOG);
+    this.#begin('analyzing');
+    target.execute(`PRAGMA analysis_limit = ${ANALYSIS_ROWS}`);
+    for (const table of this.#tables) target.execute(`ANALYZE main.${quoteIdentifier(table)}`);
+    target.execute('COMMIT');
+  }
+
+  #begin(phase: string): void {
+    this.#progress.phase = phase;
+    this.#progress.show();
+  }
+
+  #dropIndexes(table: string): void {
+    // A trigger may look up other rows for each new one, which without an index takes quadratic time.
+    if (this.#search.hasAnyTriggers) return;
+    for (const index of this.#target.texts(PLAIN_INDEXES, table)) {
+      this.#target.execute(`drop index ${quoteIdentifier(index[0])}`);
+      this.#indexes.push(index);
+    }
+  }
+
+  /** Sets the table's AUTOINCREMENT counter. SQLite raises it if a row has a higher key. */
+  async #carrySequences(snapshot: Snapshot, { name, columns }: TablePlan): Promise<void> {
+    const target = this.#target;
+    const counted = target.hasAutoincrement(name) ? target.texts(KEY_COLUMN, name)[0][0] : '';
+    for (const { source } of columns) {
+      if (source.sequence === null) continue;
+      if (!sameName(source.name, counted)) {
+        this.#notes.add('has a sequence, but no AUTOINCREMENT to continue it', source.label);
+        continue;
+      }
+      const [{ last }] = await snapshot.rows<{ last: string }>(
+        `select greatest(last_value - (not is_called)::int, 0) as last from ${source.sequence}`,
+      );
+      target.rows('delete from sqlite_sequence where name = ?', name);
+      target.rows('insert into sqlite_sequence values (?, ?)', name, BigInt(last));
+    }
+  }
+
+  #checkCount(table: string, expected: number): void {
+    const [[count]] = this.#target.rows(`select count(*) from ${quoteIdentifier(table)}`);
+    if (count === expected) return;
+    throw new ImportRefusal(
+      `table ${table}: it has kept ${count} of ${expected} rows, because ON CONFLICT drops those with equal keys`,
+    );
+  }
+}
