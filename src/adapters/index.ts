@@ -7,6 +7,7 @@ export {
   type ExternalStatement,
   type ExternalWrite,
   hasUnversionedMarkers,
+  isStreamable,
   MARKER_TABLE,
   mayWrite,
   ObjectsLostError,

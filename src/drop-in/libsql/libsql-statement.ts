@@ -89,12 +89,10 @@ export class LibsqlStatement {
   }
 
   iterate(...args: unknown[]): IterableIterator<object> {
-    const rows = this.#connection.iterate(this.#sql, this.#begin(args), this.#isSafe, (columns) => {
+    return this.#connection.iterate(this.#sql, this.#begin(args), this.#isSafe, (columns) => {
       const make = this.#rowMaker(columns);
       return this.#isRaw ? make : (row) => withArrayBuffers(make(row));
     });
-    // As in libSQL, the iterator can go on after a loop has left it.
-    return Object.assign(rows, { return: undefined });
   }
 
   all(...args: unknown[]): unknown[] {

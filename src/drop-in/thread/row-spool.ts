@@ -1,8 +1,6 @@
 import { tmpdir } from 'node:os';
 import { deserialize, serialize } from 'node:v8';
-import { recordedBytes } from '../../adapters/index.ts';
-import type { RowOverflow } from '../../client/index.ts';
-import { isBytes, must, type TemporaryFile, type Value } from '../../common/base/index.ts';
+import { must, type TemporaryFile, type Value } from '../../common/base/index.ts';
 import { openTemporaryFile } from '../../common/platform/index.ts';
 
 /** Where a batch of rows is in the file. */
@@ -11,80 +9,51 @@ interface Stored {
   readonly length: number;
 }
 
-/**
- * Keeps the rows of a large result in a temporary file, until an iterator asks for them. Reading them from the cluster only
- * then would let a failover, or a slow loop, end the query halfway.
- */
-export class RowSpool implements RowOverflow {
-  readonly #resultBytes: number;
+/** A queue of batches of rows in a temporary file, which the first batch creates. */
+export class RowSpool {
   readonly #directory: string;
   #file: TemporaryFile | undefined;
   #fileBytes = 0;
   /** A batch that cannot be written, as on a read-only or full disk, stays in memory. */
-  #batches: (Stored | Uint8Array)[] = [];
-  #attempt: object | undefined;
-  #isComplete = false;
+  #batches: (Stored | Value[][])[] = [];
 
-  /** The first `resultBytes` of the rows stay in the statement's result. */
-  constructor(resultBytes: number, directory = tmpdir()) {
-    this.#resultBytes = resultBytes;
+  constructor(directory = tmpdir()) {
     this.#directory = directory;
   }
 
-  get hasRows(): boolean {
-    return this.#batches.length > 0;
+  get isEmpty(): boolean {
+    return this.#batches.length === 0;
   }
 
-  begin(): (rows: readonly Value[][]) => boolean {
-    if (this.#isComplete) return () => true;
-    this.close();
-    const attempt = { bytes: 0 };
-    this.#attempt = attempt;
-    return (rows) => {
-      if (this.#attempt !== attempt) return true;
-      if (attempt.bytes <= this.#resultBytes) {
-        attempt.bytes += recordedBytes('', [], rows);
-        return false;
-      }
-      if (rows.length > 0) this.#batches.push(this.#store(serialize(rows)));
-      return true;
-    };
-  }
-
-  /** Called when the query has succeeded. An attempt that was given up can then no longer replace the rows. */
-  complete(): void {
-    this.#isComplete = true;
-    this.#attempt = undefined;
-  }
-
-  #store(bytes: Uint8Array): Stored | Uint8Array {
-    const offset = this.#fileBytes;
+  push(rows: Value[][]): void {
+    const [offset, bytes] = [this.#fileBytes, serialize(rows)];
     try {
       // The cluster's disks may be encrypted, so this file always is. Any key selects that, and the file gets its own.
       this.#file ??= openTemporaryFile({ dir: this.#directory, encryptionKey: '' });
       this.#file.write(offset, bytes);
     } catch {
-      return bytes;
+      this.#batches.push(rows);
+      return;
     }
     this.#fileBytes += bytes.length;
-    return { offset, length: bytes.length };
+    this.#batches.push({ offset, length: bytes.length });
   }
 
-  /** Removes and returns the next batch, which is never empty; undefined after the last. Throws DiskError. */
+  /** Removes and returns the oldest batch, if there is one. Throws DiskError. */
   shift(): Value[][] | undefined {
     const batch = this.#batches.shift();
-    if (batch === undefined || isBytes(batch)) return batch && deserialize(batch);
+    if (batch === undefined || Array.isArray(batch)) return batch;
     const bytes = new Uint8Array(batch.length);
     must(this.#file).read(batch.offset, bytes);
     return deserialize(bytes);
   }
 
-  close(): void {
+  /** Drops all batches, and the file. */
+  clear(): void {
     const file = this.#file;
     this.#file = undefined;
     this.#fileBytes = 0;
     this.#batches = [];
-    this.#attempt = undefined;
     file?.close();
   }
 }

@@ -221,6 +221,29 @@ test('iterate() yields more rows than fit into memory, and outlasts its leader',
   expect(await program.finish().then(quiet)).toMatchObject({ code: 0, stderr: '' });
 });
 
+test('iterate() continues an endless query on the next leader, unless its rows have changed', async () => {
+  const program = project.start(
+    `import { equal, throws } from 'node:assert/strict';
+    import { writeSync } from 'node:fs';
+    import Database from 'better-sqlite3';
+    const db = new Database('endless.db', ${TIMEOUT});
+    const endless = (value) => db.prepare(\`WITH RECURSIVE c (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c)
+      SELECT i, \${value}, zeroblob(100) FROM c\`).raw().iterate();
+    const [same, different] = [endless('i / 3.0'), endless('random()')];
+    let n = 0;
+    const step = () => { equal(same.next().value[0], ++n); different.next(); };
+    step();
+    writeSync(1, 'reading\\n');
+    throws(() => { for (;;) step(); }, { code: 'SQLITE_BUSY', message: /rows that it has returned have changed/ });
+    for (const end = n + 50000; n < end; ) equal(same.next().value[0], ++n);
+    same.return();`,
+    env,
+  );
+  await program.says('reading', PATIENT.timeout);
+  await cluster.killLeader();
+  expect(await program.finish(PATIENT.timeout).then(quiet)).toMatchObject({ code: 0, stderr: '' });
+});
+
 test('new files are opened and recorded while the leader is killed', async () => {
   const program = project.start(
     `import { existsSync, writeSync } from 'node:fs';

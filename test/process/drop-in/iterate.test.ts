@@ -1,0 +1,102 @@
+import { rmSync } from 'node:fs';
+import { afterAll, afterEach, expect, test } from 'vitest';
+import { DropInProject, quiet } from '../../support/processes/drop-in-project.ts';
+import { freePort, NodeProcess } from '../../support/processes/processes.ts';
+import { Program } from '../../support/processes/program.ts';
+
+/* `iterate()` in programs with an embedded node. An endless query shows that it streams, and that leaving the loop ends it. */
+
+const PATIENT = { timeout: 300_000 };
+const project = new DropInProject().link();
+
+afterEach(() => Program.killAll());
+afterAll(() => rmSync(project.root, { recursive: true }));
+
+const PRELUDE = `
+  import { equal, throws } from 'node:assert/strict';
+  import { writeSync } from 'node:fs';
+  import { DatabaseSync } from 'node:sqlite';
+  import Database from 'better-sqlite3';
+  import Libsql from 'libsql';
+  const options = { timeout: 120000 };
+  const ENDLESS = -1;
+  const numbers = (db) => db.prepare(\`WITH RECURSIVE c (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT ?)
+    SELECT i, hex(randomblob(100)) AS noise FROM c\`);
+  const read = (rows, from, to) => {
+    for (const { i } of rows) {
+      equal(i, from++);
+      if (i === to) return;
+    }
+    throw new Error('the rows end before ' + to);
+  };`;
+
+test('each driver streams, and ends a query that its loop has left', PATIENT, async () => {
+  const address = `127.0.0.1:${await freePort()}`;
+  const program = project.start(
+    `${PRELUDE}
+    for (const Driver of [Database, DatabaseSync, Libsql]) {
+      for (const file of ['streamed.db', ':memory:']) {
+        const db = new Driver(file, options);
+        db.exec('CREATE TABLE IF NOT EXISTS t (x)');
+        for (const { i } of numbers(db).iterate(ENDLESS)) {
+          if (i % 10000 === 0) equal(db.prepare('SELECT ? AS i').get(i).i, i);
+          if (i === 30000) break;
+        }
+        // A write waits for all queries that are still running.
+        db.exec('INSERT INTO t VALUES (1)');
+        db.close();
+      }
+    }
+
+    const node = new DatabaseSync('streamed.db', options);
+    const statement = numbers(node);
+    statement.iterate(ENDLESS).next();
+    equal(statement.all(3).length, 3);
+    node.exec('INSERT INTO t VALUES (1)');
+
+    const libsql = new Libsql('streamed.db');
+    const [small, large] = [numbers(libsql).iterate(100), numbers(libsql).iterate(ENDLESS)];
+    read(small, 1, 10);
+    read(small, 11, 100);
+    read(large, 1, 10);
+    throws(() => read(large, 11, 100000), /call next\\(\\) instead/);
+
+    const failing = node.prepare(\`WITH RECURSIVE c (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c)
+      SELECT i, zeroblob(200), iif(i = 20000, json('{'), 0) FROM c\`);
+    throws(() => read(failing.iterate(), 1, 20000), /malformed JSON/);`,
+    { QUORATE_DIR: 'alone', QUORATE_ADDRESS: address, QUORATE_PEERS: address },
+  );
+  expect(await program.finish(PATIENT.timeout).then(quiet)).toMatchObject({ code: 0, stderr: '' });
+});
+
+test('a query on the embedded node continues without a leader', PATIENT, async () => {
+  const ports = [await freePort(), await freePort(), await freePort()];
+  const peers = ports.map((port) => `127.0.0.1:${port}`);
+  const others = ports
+    .slice(1)
+    .map((port) =>
+      NodeProcess.inPlace(port, `${project.root}/node-${port}`, ['--peers', peers.join()]),
+    );
+  const program = project.start(
+    `${PRELUDE}
+    const db = new Database('leaderless.db', options).exec('CREATE TABLE t (x)');
+    db.pragma('busy_timeout = 0');
+    let [n, end] = [0, Infinity];
+    for (const { i } of numbers(db).iterate(ENDLESS)) {
+      equal(i, ++n);
+      // This is longer than a call waits for a leader.
+      if (i === 1) { writeSync(1, 'reading\\n'); end = Date.now() + 8000; }
+      if (Date.now() > end) break;
+      if (i % 100 === 0) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+    }
+    writeSync(1, 'done\\n');`,
+    { QUORATE_DIR: 'embedded', QUORATE_ADDRESS: peers[0], QUORATE_PEERS: peers.join() },
+  );
+  try {
+    await Promise.all(others.map((node) => node.start()));
+    await program.says('reading', PATIENT.timeout);
+  } finally {
+    await Promise.all(others.map((node) => node.stop('SIGKILL')));
+  }
+  await program.says('done', PATIENT.timeout);
+});
