@@ -70,6 +70,8 @@ export interface Participant {
   /** Hash of the list of migrations (manifest) that this node or client knows for this namespace. */
   readonly manifest: string;
   readonly seenMs: number;
+  /** Its process and host, for status reports; missing if it did not say. */
+  readonly process?: string | undefined;
   /** True for an instance that sends heartbeats, so that a missing connection means that it has ended. */
   readonly heartbeats?: boolean | undefined;
   /** For status reports: the terms of its migrations without a stated kind that were pending when it started. */

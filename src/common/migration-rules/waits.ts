@@ -105,6 +105,8 @@ export interface ParticipantStatus {
   readonly sinceMs: number;
   /** HOST:PORT of a node, if the members of the cluster are known. */
   readonly address?: string | undefined;
+  /** Its process and host, such as 'process 4711 on web-2'. Missing if it or the leader ran 0.8.0 when it started. */
+  readonly process?: string | undefined;
   /** Time since the leader's last contact with the participant, in ms. Missing if unknown, as after an election. */
   readonly silentMs?: number | undefined;
   /** A migration that the participant needs and that is not applied yet. Missing if the participant can serve. */
@@ -173,6 +175,7 @@ export function participantStatus(
     sinceMs: seenMs,
     knows: program?.max ?? 0,
     address,
+    process: participant.process,
     silentMs: silentMs(id),
     waitsFor: program && neededNext(program, state),
   };

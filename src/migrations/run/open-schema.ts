@@ -40,7 +40,7 @@ import { waitLog } from './wait-log.ts';
 export function openSchema(
   database: Database,
   options: SchemaOptions,
-  identity: Pick<ParticipantClaim, 'id' | 'kind'>,
+  identity: Pick<ParticipantClaim, 'id' | 'kind' | 'process'>,
   platform: SchemaPlatform,
 ): RunningSchema {
   const { clock, random, sink, log = silent, warn = () => undefined } = platform;

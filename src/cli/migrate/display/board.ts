@@ -1,13 +1,12 @@
 import { printable } from '../../../common/base/index.ts';
 import {
-  ATTEMPTS_MAX,
   type CommandTarget,
-  migrateLine,
-  type NamespaceStatus,
-  pendingProgress,
+  describeNamespace,
+  type NamespaceDescription,
+  problemsOf,
   type SchemaOverview,
 } from '../../../migrations/index.ts';
-import { waitLines } from './wait.ts';
+import { problemLines } from './wait.ts';
 
 /** Display lines that show a database's migration state and what the migrations are waiting for. */
 export interface Board {
@@ -22,44 +21,31 @@ export interface Board {
  * refused to start each migration. That error is shown unless the migration tables already explain the wait.
  */
 export function boardOf(
-  { statuses, waits }: SchemaOverview,
+  overview: SchemaOverview,
   target: CommandTarget,
   refusals: ReadonlyMap<string, string> = new Map(),
 ): Board {
-  const explained = new Set(waits.map(({ migration }) => migration));
-  const pending = statuses.flatMap((status) => status.pending);
-  const failures = statuses.flatMap((status) =>
-    status.pending
-      .filter(({ name, error }) => error !== '' && !explained.has(name))
-      .flatMap((failed) => failureLines(failed, status.namespace, target).map(printable)),
-  );
+  const namespaces = overview.statuses.map((each) => describeNamespace(each, overview, target));
+  const problems = problemsOf(overview, target).flatMap(problemLines);
+  const explained = new Set(overview.waits.map(({ migration }) => migration));
   const refused = [...refusals]
     .filter(([name]) => !explained.has(name))
     // Prefix the migration's name, unless the leader's error message already begins with it.
     .map(([name, why]) => printable(why.startsWith(name) ? why : `${name} is waiting: ${why}`));
-  const progress = pending.flatMap((status) => {
-    const text = pendingProgress(status);
-    return text === undefined ? [] : printable(`${status.name}: ${text}`);
-  });
-  const waiting = waits.flatMap((wait) => waitLines(wait, target));
-  return { lines: [...statuses.map(headline), ...waiting, ...failures, ...refused], progress };
+  return {
+    lines: [...namespaces.map(headline), ...problems, ...refused],
+    progress: namespaces.flatMap(({ progress }) => progress.map(printable)),
+  };
 }
 
-/** A migration can be stuck although no instance is registered that waits for it, as on a tenant. */
-function failureLines(
-  { name, attempts, error }: NamespaceStatus['pending'][number],
-  namespace: string,
-  target: CommandTarget,
-): string[] {
-  if (attempts < ATTEMPTS_MAX) return [`${name} failed and will be retried: ${error}`];
-  return [
-    `${name} failed and will not be retried automatically: ${error}`,
-    `  $ ${migrateLine(['repair', name], namespace, target)}`,
-  ];
-}
-
-function headline({ namespace, version, participants, pending }: NamespaceStatus): string {
-  const known = Math.max(version, ...participants.map(({ knows }) => knows));
-  const next = pending.length === 0 ? 'nothing' : pending.map(({ name }) => name).join(', ');
-  return printable(`namespace ${namespace}: version ${version} of ${known}, next: ${next}`);
+export function headline({
+  namespace,
+  version,
+  newestVersion,
+  next,
+}: NamespaceDescription): string {
+  const names = next.length === 0 ? 'nothing' : next.map(({ name }) => name).join(', ');
+  return printable(
+    `namespace ${namespace}: version ${version} of ${newestVersion}, next: ${names}`,
+  );
 }
