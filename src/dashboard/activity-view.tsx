@@ -1,12 +1,13 @@
+import { CallStatus } from './call-status.tsx';
 import { durationText, numberText, timeText } from './format.ts';
 import { InProgress } from './in-progress.tsx';
 import type { ActivityReport } from './public.ts';
 import { type Column, Table } from './table.tsx';
 import { unkeyedList } from './unkeyed-list.ts';
-import { useCall, useTicks } from './use-call.ts';
+import { useCall } from './use-call.ts';
 import { sqlLink, type ViewProps } from './view.ts';
 
-const POLL_MS = 3_000;
+const PAUSE_MS = 3_000;
 
 const SLOW_COLUMNS: readonly Column<ActivityReport['slowStatements'][number]>[] = [
   [
@@ -27,13 +28,24 @@ const SLOW_COLUMNS: readonly Column<ActivityReport['slowStatements'][number]>[] 
 ];
 
 export function ActivityView({ cluster: { address, canWrite } }: ViewProps) {
-  const ticks = useTicks(POLL_MS);
-  const { value, failure } = useCall<ActivityReport>('activity', {}, ticks);
-  if (value === undefined) return <p class="quiet">{failure ?? 'Loading …'}</p>;
-  const { slowStatements: slow, events } = value;
+  const state = useCall<ActivityReport>('activity', {}, { pauseMs: PAUSE_MS });
   return (
     <>
-      <InProgress canWrite={canWrite} ticks={ticks} />
+      <InProgress canWrite={canWrite} pauseMs={PAUSE_MS} />
+      <CallStatus subject="the statements and events" state={state} />
+      {state.value !== undefined && <NodeActivity address={address} report={state.value} />}
+    </>
+  );
+}
+
+interface NodeActivityProps {
+  readonly address: string;
+  readonly report: ActivityReport;
+}
+
+function NodeActivity({ address, report: { slowStatements: slow, events } }: NodeActivityProps) {
+  return (
+    <>
       <section class="panel scrolls">
         <h2>Statements by total time on {address}</h2>
         {slow.length === 0 ? (

@@ -1,7 +1,7 @@
-/** sessionStorage key of the API access token. That storage survives a reload, and other tabs cannot read it. */
-const TOKEN = 'quorate-token';
+import { keptToken } from './token.ts';
+
 /** Default timeout of an API call, since a node answers quickly or never. The node itself times out SQL queries. */
-const TIMEOUT_MS = 12_000;
+export const TIMEOUT_MS = 12_000;
 
 /** An API call failed: the node returned an error or did not answer. */
 export class CallError extends Error {
@@ -14,16 +14,16 @@ export class CallError extends Error {
   }
 }
 
-/** Calls the API of the node that served this page. Throws CallError, or the abort reason if `signal` fires. */
+/** Calls the API of the node that served this page. Throws CallError, or the abort reason if `signal` cancels it. */
 export async function call<T>(name: string, request: object, signal?: AbortSignal): Promise<T> {
-  const token = sessionStorage.getItem(TOKEN);
+  const token = keptToken();
   let response: Response;
   try {
     response = await fetch(`api/${name}`, {
       method: 'POST',
       headers: {
         'content-type': 'application/json',
-        ...(token === null ? {} : { authorization: `Bearer ${token}` }),
+        ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
       },
       body: JSON.stringify(request),
       signal: signal ?? AbortSignal.timeout(TIMEOUT_MS),
@@ -31,27 +31,12 @@ export async function call<T>(name: string, request: object, signal?: AbortSigna
     });
     if (response.ok) return await response.json();
   } catch (error) {
-    if (signal?.aborted === true) throw error;
+    if (signal?.aborted === true && signal.reason.name !== 'TimeoutError') throw error;
     throw new CallError('the node did not respond');
   }
   const refusal: Partial<CallError> | null = await response.json().catch(() => null);
-  if (refusal === null)
+  // A proxy may have answered in place of the node.
+  if (typeof refusal?.message !== 'string')
     throw new CallError(`the node responded with HTTP status ${response.status}`);
-  throw new CallError(String(refusal.message), refusal.code);
-}
-
-export function keepToken(token: string): void {
-  sessionStorage.setItem(TOKEN, token);
-}
-
-/**
- * Exchanges the one-time ticket in the URL, which `quorate dashboard` puts there, for the token. The ticket is removed
- * from the address bar at once.
- */
-export async function redeemTicket(): Promise<void> {
-  const [, ticket] = /^#ticket=([\w-]+)$/.exec(location.hash) ?? [];
-  if (ticket === undefined) return;
-  history.replaceState(undefined, '', location.pathname);
-  const { token } = await call<{ readonly token: string }>('enter', { ticket });
-  if (token !== '') keepToken(token);
+  throw new CallError(refusal.message, refusal.code);
 }

@@ -15,7 +15,7 @@ import type { ViewProps } from './view.ts';
 /** The overview page: the cluster's health at a glance, then its members and charts of its load. */
 export function ClusterView({ live, cluster }: ViewProps) {
   const [chosen, setChosen] = useState<string>();
-  const { members, summary, canWrite, node, backup, warnings = [] } = cluster;
+  const { members, summary, node, backup, warnings = [] } = cluster;
   const isStale = live.failure !== undefined;
   const { kind, sign, title } = healthOf(cluster, isStale);
   const member = members.find(({ address }) => address === chosen);
@@ -62,7 +62,7 @@ export function ClusterView({ live, cluster }: ViewProps) {
             choose={(address) => setChosen(address === chosen ? undefined : address)}
           />
           {member !== undefined && (
-            <MemberActions key={member.address} member={member} canWrite={canWrite} />
+            <MemberActions key={member.address} member={member} cluster={cluster} />
           )}
         </section>
         <Charts live={live} cluster={cluster} />

@@ -21,7 +21,14 @@ function report(at: number, said: number, transactions: number, counts: number[]
   const requests = { commits: NOTHING, reads: NOTHING };
   const memory = { residentBytes: 1, pageBytes: 1, pageBytesFree: 0 };
   const node = { at, startedAt: 1, requests, memory } as unknown as ClusterReport['node'];
-  const rest = { canWrite: false, ok: true, summary: '', databases: [], node };
+  const rest = {
+    canWrite: false,
+    isTokenReadOnly: false,
+    ok: true,
+    summary: '',
+    databases: [],
+    node,
+  };
   return { ...rest, at, address: 'n2:1', members: [leader] };
 }
 

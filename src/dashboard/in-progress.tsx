@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { ActivityEntry } from '../common/metrics/public.ts';
 import { call } from './call.ts';
+import { CallStatus } from './call-status.tsx';
 import { durationText } from './format.ts';
 import type { InProgressReport } from './public.ts';
 import { type Column, Table } from './table.tsx';
@@ -32,15 +33,15 @@ const COLUMNS: readonly Column<ActivityEntry>[] = [
 
 interface InProgressProps {
   readonly canWrite: boolean;
-  /** The list is fetched again whenever this changes. */
-  readonly ticks: number;
+  /** Time between an answer and the next request for the list. */
+  readonly pauseMs: number;
 }
 
 /** The holders of write locks, the writes that wait for them, and long queries, on all members. */
-export function InProgress({ canWrite, ticks }: InProgressProps) {
+export function InProgress({ canWrite, pauseMs }: InProgressProps) {
   const [message, setMessage] = useState('');
-  const [attempts, setAttempts] = useState(0);
-  const { value, failure } = useCall<InProgressReport>('in-progress', {}, ticks + attempts);
+  const state = useCall<InProgressReport>('in-progress', {}, { pauseMs });
+  const { value, refresh } = state;
   const cancel = async ({ id, client, sql }: ActivityEntry): Promise<void> => {
     // Rows move while the list refreshes, so the click may have hit another one than was meant.
     if (!confirm(`Cancel this work of ${client}?\n\n${sql}`)) return;
@@ -54,7 +55,7 @@ export function InProgress({ canWrite, ticks }: InProgressProps) {
     } catch (error) {
       setMessage(error instanceof Error ? error.message : String(error));
     }
-    setAttempts((before) => before + 1);
+    refresh();
   };
   const action: Column<ActivityEntry> = [
     'To end it',
@@ -69,23 +70,26 @@ export function InProgress({ canWrite, ticks }: InProgressProps) {
         </code>
       ),
   ];
-  const nothing =
-    value === undefined ? 'Loading …' : 'No write lock is held, and no long query is running.';
   return (
     <section class="panel scrolls in-progress">
       <h2>Write locks and long queries</h2>
-      {failure !== undefined || value === undefined || value.entries.length === 0 ? (
-        <p class="quiet empty">{failure ?? nothing}</p>
-      ) : (
+      <CallStatus subject="the write locks" state={state} />
+      {value?.entries.length === 0 && (
+        <p class="quiet empty">
+          No write lock is held, and no long query is running
+          {value.unknown.length > 0 && ' on the members that answer'}.
+        </p>
+      )}
+      {value !== undefined && value.entries.length > 0 && (
         <Table columns={[...COLUMNS, action]} rows={value.entries} keyOf={({ id }) => id} />
       )}
       {value?.unknown.map(({ address, reason }) => (
-        <p key={address} class="quiet empty">
+        <p key={address} class="quiet more">
           The activity of {address} is unknown: {reason}
         </p>
       ))}
       {message !== '' && (
-        <p class="empty" role="status">
+        <p class="more" role="status">
           {message}
         </p>
       )}

@@ -1,57 +1,94 @@
+import { CallStatus } from './call-status.tsx';
 import { DatabaseChoice } from './database-choice.tsx';
-import { durationText, timeText } from './format.ts';
-import type { MigrationsReport, ParticipantReport } from './public.ts';
+import { numberText, timeText } from './format.ts';
+import { NoDatabase } from './no-database.tsx';
+import type { ClusterReport, InstanceReport, MigrationsReport, ProblemReport } from './public.ts';
 import { type Column, Table } from './table.tsx';
-import { useCall, useTicks } from './use-call.ts';
+import { unkeyedList } from './unkeyed-list.ts';
+import { useCall } from './use-call.ts';
 import { chosenDatabase, type ViewProps } from './view.ts';
 
-const POLL_MS = 5_000;
+const PAUSE_MS = 3_000;
 
-const PARTICIPANT_COLUMNS: readonly Column<ParticipantReport>[] = [
+const INSTANCE_COLUMNS: readonly Column<InstanceReport>[] = [
   ['Instance', ({ name }) => <code>{name}</code>],
-  ['Release', ({ release, state }) => release || state],
-  ['Knows up to', ({ knows }) => knows, 'number'],
-  ['Last seen', ({ silentMs }) => (silentMs === undefined ? '' : `${durationText(silentMs)} ago`)],
+  ['Process', ({ process }) => process],
+  ['Release', ({ release }) => release],
+  ['Last contact', ({ lastContact }) => lastContact],
+  ['State', ({ state }) => state],
 ];
 
 const APPLIED_COLUMNS: readonly Column<MigrationsReport['applied'][number]>[] = [
   ['Migration', ({ name }) => name],
   ['Kind', ({ kind }) => kind],
-  ['When', ({ finishedMs }) => timeText(finishedMs)],
+  ['By', ({ by }) => <code>{by}</code>, 'wide-only'],
+  ['Release', ({ release }) => release],
+  ['When', ({ finishedMs }) => (finishedMs > 0 ? timeText(finishedMs) : '')],
+  ['Pages', ({ pages }) => numberText(pages), 'number wide-only'],
 ];
 
-type Lines = { readonly lines: readonly MigrationsReport[] };
+type Namespaces = { readonly namespaces: readonly MigrationsReport[] };
 
-/** Shows the migration state of a database, and which nodes or client programs the migrations are waiting for. */
-export function MigrationsView({ cluster: { databases }, hash }: ViewProps) {
-  const database = chosenDatabase(hash, databases) ?? 'app';
-  const { value, failure } = useCall<Lines>('migrations', { database }, useTicks(POLL_MS));
+/** Shows what `quorate migrate status` does: the state of a database's migrations, and what is in their way. */
+export function MigrationsView({ cluster, hash }: ViewProps) {
+  const { databases } = cluster;
+  const chosen = chosenDatabase(hash, databases);
+  if (chosen === undefined) return <NoDatabase cluster={cluster} />;
   return (
     <>
-      <DatabaseChoice view="migrations" databases={databases} chosen={database} />
-      {failure !== undefined && <p class="notice bad">{failure}</p>}
-      {value?.lines.length === 0 && (
+      <DatabaseChoice view="migrations" databases={databases} chosen={chosen} />
+      {databases.includes(chosen) ? (
+        <Migrations cluster={cluster} database={chosen} />
+      ) : (
+        <NoDatabase cluster={cluster} name={chosen} />
+      )}
+    </>
+  );
+}
+
+interface MigrationsProps {
+  readonly cluster: ClusterReport;
+  readonly database: string;
+}
+
+function Migrations({ cluster: { address, members }, database }: MigrationsProps) {
+  const local = !members.some(({ leader }) => leader);
+  const state = useCall<Namespaces>('migrations', { database, local }, { pauseMs: PAUSE_MS });
+  const namespaces = state.value?.namespaces;
+  return (
+    <>
+      <CallStatus subject={`the migrations of ${database}`} state={state} />
+      {local && namespaces !== undefined && (
+        <p class="notice">
+          No leader answers, so this is read from the local data of {address}. It may be out of
+          date, and does not tell which instances are still running.
+        </p>
+      )}
+      {namespaces?.length === 0 && (
         <p class="panel quiet empty">
           No application has registered migrations for {database}. To use migrations, pass the
           option <code>schema</code>, or run <code>quorate migrate new</code>.
         </p>
       )}
-      {value?.lines.map((line) => (
-        <NamespacePanel key={line.namespace} line={line} />
+      {namespaces?.map((report) => (
+        <NamespacePanel key={report.namespace} report={report} />
       ))}
     </>
   );
 }
 
-function NamespacePanel({ line }: { readonly line: MigrationsReport }) {
-  const { namespace, version, floor, phase, participants, pending, waits, applied } = line;
+function NamespacePanel({ report }: { readonly report: MigrationsReport }) {
+  const { namespace, version, newestVersion, floor, phase, next } = report;
+  const { problems, progress, controls, instances, hiddenInstances, applied } = report;
   return (
     <section class="panel migrations">
       <header>
         <h2>{namespace}</h2>
         <dl>
           <dt>Version</dt>
-          <dd>{version}</dd>
+          <dd>
+            {version} of {newestVersion}
+          </dd>
           <dt title="An application must know the migrations up to this version to use the database">
             Minimum version
           </dt>
@@ -60,37 +97,47 @@ function NamespacePanel({ line }: { readonly line: MigrationsReport }) {
           <dd>{phase}</dd>
         </dl>
       </header>
-      {waits.map(({ migration, why, who, commands }) => (
-        <div key={`${migration} ${why}`} class="notice">
-          <p>
-            <b>{migration}</b> is waiting: {why}
-          </p>
-          {who.length > 0 && <p>Waiting for: {who.join(', ')}</p>}
-          {commands.map((command) => (
-            <pre key={command}>{command}</pre>
-          ))}
-        </div>
+      {unkeyedList(problems, (problem) => (
+        <Problem problem={problem} />
       ))}
-      {pending.length > 0 && (
-        <p>Next: {pending.map(({ name, kind }) => `${name} (${kind})`).join(', ')}</p>
+      {next.length > 0 && (
+        <p>Next: {next.map(({ name, kind }) => `${name} (${kind})`).join(', ')}</p>
       )}
-      {pending
-        .filter(({ progress }) => progress !== undefined)
-        .map(({ name, progress }) => (
-          <p key={name}>
-            <b>{name}</b>: {progress}
-          </p>
-        ))}
-      <div class="halves">
-        <section class="scrolls">
-          <h3>Instances of the application</h3>
-          <Table columns={PARTICIPANT_COLUMNS} rows={participants} keyOf={({ name }) => name} />
-        </section>
+      {unkeyedList([...progress, ...controls], (line) => (
+        <p>{line}</p>
+      ))}
+      <section class="scrolls">
+        <h3>Instances of the application</h3>
+        {instances.length === 0 ? (
+          <p class="quiet more">No instance is registered.</p>
+        ) : (
+          <Table columns={INSTANCE_COLUMNS} rows={instances} keyOf={({ name }) => name} />
+        )}
+        {hiddenInstances !== undefined && <p class="quiet more">{hiddenInstances}</p>}
+      </section>
+      {applied.length > 0 && (
         <section class="scrolls">
           <h3>Applied migrations</h3>
           <Table columns={APPLIED_COLUMNS} rows={applied} keyOf={({ name }) => name} />
         </section>
-      </div>
+      )}
     </section>
+  );
+}
+
+function Problem({ problem }: { readonly problem: ProblemReport }) {
+  const { isFailure, text, details, commands } = problem;
+  return (
+    <div class={isFailure ? 'notice bad' : 'notice'} role={isFailure ? 'alert' : undefined}>
+      <p>
+        <b>{text}</b>
+      </p>
+      {unkeyedList(details, (detail) => (
+        <p>{detail}</p>
+      ))}
+      {unkeyedList(commands, (command) => (
+        <pre>{command}</pre>
+      ))}
+    </div>
   );
 }

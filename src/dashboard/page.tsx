@@ -1,16 +1,17 @@
 import { render } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { ActivityView } from './activity-view.tsx';
-import { CallError, redeemTicket } from './call.ts';
 import { ClusterView } from './cluster-view.tsx';
 import { HealthBanner } from './health.tsx';
 import { useLive } from './live.ts';
 import { LoginView } from './login-view.tsx';
 import { MigrationsView } from './migrations-view.tsx';
 import { PageLink } from './page-link.tsx';
+import { followSignInLink, signInReason, signOut } from './sign-in.ts';
 import { SqlView } from './sql-view.tsx';
 import { TablesView } from './tables-view.tsx';
 import { ThemeButton } from './theme.tsx';
+import { keptToken } from './token.ts';
 
 const VIEWS = [
   { name: 'cluster', title: 'Cluster', View: ClusterView },
@@ -20,12 +21,16 @@ const VIEWS = [
   { name: 'activity', title: 'Activity', View: ActivityView },
 ] as const;
 
-function Page({ refused }: { readonly refused: string | undefined }) {
+/** `linkFailure` is the reason why the sign-in link that opened the page did not work. */
+function Page({ linkFailure }: { readonly linkFailure: string | undefined }) {
   const [hash, setHash] = useState(location.hash);
   const live = useLive();
   useEffect(() => addEventListener('hashchange', () => setHash(location.hash)), []);
   const { cluster, failure } = live;
-  if (failure?.code === 'UNAUTHORIZED') return <LoginView reason={refused ?? failure.message} />;
+  // The link leaves an empty hash, so its failure is shown until the user opens a view.
+  const linkRefusal = hash === '' ? linkFailure : undefined;
+  const refusal = signInReason(failure);
+  if (refusal !== undefined) return <LoginView refusal={linkRefusal ?? refusal} />;
   const asked = /^#\/(\w+)/.exec(hash)?.[1];
   const { name: shown, View } = VIEWS.find(({ name }) => name === asked) ?? VIEWS[0];
   const others = (cluster?.members ?? []).filter(
@@ -51,7 +56,17 @@ function Page({ refused }: { readonly refused: string | undefined }) {
           </span>
         )}
         <ThemeButton />
+        {keptToken() !== undefined && (
+          <button type="button" class="plain" onClick={signOut}>
+            Sign out
+          </button>
+        )}
       </header>
+      {linkRefusal !== undefined && (
+        <p class="notice" role="alert">
+          <b>The sign-in link did not work:</b> {linkRefusal}
+        </p>
+      )}
       {failure !== undefined && (
         <p class="notice bad" role="alert">
           <b>
@@ -85,7 +100,4 @@ function Page({ refused }: { readonly refused: string | undefined }) {
   );
 }
 
-void redeemTicket()
-  .then(() => undefined)
-  .catch((error: unknown) => (error instanceof CallError ? error.message : String(error)))
-  .then((refused) => render(<Page refused={refused} />, document.body));
+void followSignInLink().then((failure) => render(<Page linkFailure={failure} />, document.body));

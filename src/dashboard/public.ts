@@ -53,6 +53,8 @@ export interface ClusterReport {
   /** The node that serves the page. */
   readonly address: string;
   readonly canWrite: boolean;
+  /** Whether the caller's token forbids changes, whatever the node allows. */
+  readonly isTokenReadOnly: boolean;
   readonly ok: boolean;
   /** Whether the cluster accepts writes; missing if the node that serves the page cannot tell. */
   readonly writes?: boolean | undefined;
@@ -171,39 +173,43 @@ export interface SqlQuestion {
   readonly mayWrite: boolean;
 }
 
-export interface WaitReport {
-  readonly migration: string;
-  readonly why: string;
-  readonly who: readonly string[];
+/** Why a migration is not applied. */
+export interface ProblemReport {
+  /** Whether the migration has failed. Otherwise it only waits. */
+  readonly isFailure: boolean;
+  readonly text: string;
+  readonly details: readonly string[];
   /** Command lines that an operator can run to unblock the migration. */
   readonly commands: readonly string[];
 }
 
-export interface ParticipantReport {
+export interface InstanceReport {
   readonly name: string;
+  readonly process: string;
   readonly release: string;
+  readonly lastContact: string;
   readonly state: string;
-  readonly knows: number;
-  readonly silentMs?: number | undefined;
 }
 
+/** A namespace as `describeNamespace` of the module `migrations` describes it, which the page cannot import. */
 export interface MigrationsReport {
   readonly namespace: string;
   readonly version: number;
+  readonly newestVersion: number;
   readonly floor: number;
   readonly phase: string;
-  readonly participants: readonly ParticipantReport[];
-  readonly pending: readonly {
-    readonly name: string;
-    readonly kind: string;
-    /** How far a migration that runs in batches has come. */
-    readonly progress?: string | undefined;
-  }[];
-  readonly waits: readonly WaitReport[];
-  /** Applied migrations, the newest first. */
+  readonly next: readonly { readonly name: string; readonly kind: string }[];
+  readonly controls: readonly string[];
+  readonly instances: readonly InstanceReport[];
+  readonly hiddenInstances?: string | undefined;
+  readonly progress: readonly string[];
+  readonly problems: readonly ProblemReport[];
   readonly applied: readonly {
     readonly name: string;
     readonly kind: string;
+    readonly by: string;
+    readonly release: string;
     readonly finishedMs: number;
+    readonly pages: number;
   }[];
 }

@@ -1,10 +1,14 @@
 import { useState } from 'preact/hooks';
+import { CallStatus } from './call-status.tsx';
 import { DatabaseChoice } from './database-choice.tsx';
+import { DatabaseList } from './database-list.tsx';
 import { bytesText, countText, durationText, numberText } from './format.ts';
+import { NoDatabase } from './no-database.tsx';
 import type { LockReport, TableReport, TableSize, TablesReport } from './public.ts';
+import { Share } from './share.tsx';
 import { type Column, Table } from './table.tsx';
 import { useCall } from './use-call.ts';
-import { chosenDatabase, sqlLink, type ViewProps } from './view.ts';
+import { chosenDatabase, sqlLink, type ViewProps, valueIn } from './view.ts';
 
 const COLUMNS_SHOWN = 12;
 
@@ -17,32 +21,34 @@ const LOCK_COLUMNS: readonly Column<LockReport>[] = [
 
 type Sizes = { readonly sizes: readonly TableSize[] };
 
-export function TablesView({ cluster: { databases }, hash }: ViewProps) {
-  const chosen = chosenDatabase(hash, databases);
-  if (chosen === undefined) {
-    return (
-      <p class="panel quiet empty">
-        There is no database yet. The first <code>CREATE TABLE</code> creates one.
-      </p>
-    );
-  }
+/** Shows the tables of the database that the URL names, or else the list of databases. */
+export function TablesView({ cluster, hash }: ViewProps) {
+  const { databases } = cluster;
+  const chosen = valueIn(hash, 'database') && chosenDatabase(hash, databases);
+  if (!chosen) return <DatabaseList cluster={cluster} />;
   return (
     <>
       <DatabaseChoice view="data" databases={databases} chosen={chosen} />
-      <Tables key={chosen} database={chosen} />
+      {databases.includes(chosen) ? (
+        <Tables key={chosen} database={chosen} />
+      ) : (
+        <NoDatabase cluster={cluster} name={chosen} />
+      )}
     </>
   );
 }
 
 function Tables({ database }: { readonly database: string }) {
   const [wanted, setWanted] = useState('');
-  const [again, setAgain] = useState(0);
-  const { value, failure } = useCall<TablesReport>('tables', { database }, again);
-  const measured = useCall<Sizes>('sizes', { database }, again);
-  if (value === undefined) {
-    if (failure !== undefined) return <p class="notice bad">{failure}</p>;
-    return <p class="quiet">Reading the schema …</p>;
-  }
+  const listed = useCall<TablesReport>('tables', { database });
+  const measured = useCall<Sizes>('sizes', { database });
+  const { value } = listed;
+  const status = <CallStatus subject={`the tables of ${database}`} state={listed} />;
+  if (value === undefined) return status;
+  const refresh = (): void => {
+    listed.refresh();
+    measured.refresh();
+  };
   const text = wanted.toLowerCase();
   const shown = value.tables.filter(({ name }) => name.toLowerCase().includes(text));
   const columns = tableColumns(database, measured.value?.sizes ?? []);
@@ -59,17 +65,18 @@ function Tables({ database }: { readonly database: string }) {
         <span class="quiet">
           {countText(value.tables.length + value.more, 'table')}, {bytesText(value.bytes)}
         </span>
-        <button type="button" class="end" onClick={() => setAgain(again + 1)}>
+        <button type="button" class="end" onClick={refresh}>
           Refresh
         </button>
       </header>
+      {status}
       {measured.failure !== undefined && (
-        <p class="notice">Table sizes are not available: {measured.failure}</p>
+        <CallStatus subject="the sizes of the tables" state={measured} />
       )}
       <div class="scrolls">
         <Table columns={columns} rows={shown} keyOf={({ name }) => name} />
       </div>
-      {value.more > 0 && <p class="quiet">and {numberText(value.more)} more</p>}
+      {value.more > 0 && <p class="quiet more">and {numberText(value.more)} more</p>}
       {value.locks.length > 0 && (
         <div class="scrolls">
           <Table columns={LOCK_COLUMNS} rows={value.locks} keyOf={({ name }) => name} />
@@ -82,11 +89,7 @@ function Tables({ database }: { readonly database: string }) {
 function tableColumns(database: string, all: readonly TableSize[]): Column<TableReport>[] {
   const sizes = new Map(all.map((size) => [size.name, size]));
   const most = Math.max(1, ...all.map(totalBytes));
-  const share = ({ name }: TableReport) => (
-    <i class="share">
-      <b style={{ width: `${(totalBytes(sizes.get(name)) / most) * 100}%` }} />
-    </i>
-  );
+  const share = ({ name }: TableReport) => <Share size={totalBytes(sizes.get(name))} most={most} />;
   return [
     ['Table', (table) => tableLink(database, table)],
     ['Rows', ({ name }) => numberText(sizes.get(name)?.rows), 'number'],

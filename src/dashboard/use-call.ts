@@ -1,29 +1,52 @@
 import { useEffect, useState } from 'preact/hooks';
-import { call } from './call.ts';
+import { call, TIMEOUT_MS } from './call.ts';
 
-/** The latest result or error of an API call made by the `useCall` hook. An error keeps the previous `value`. */
+/** The latest result or error of an API call. An error keeps the previous `value` of the same request. */
 export interface CallState<T> {
   readonly value: T | undefined;
   readonly failure: string | undefined;
 }
 
-export function useCall<T>(name: string, request: object, again = 0): CallState<T> {
-  const [state, setState] = useState<CallState<T>>({ value: undefined, failure: undefined });
-  const asked = JSON.stringify([request, again]);
+interface Answer<T> extends CallState<T> {
+  /** The call and its request, as JSON. */
+  readonly question: string;
+}
+
+const UNANSWERED = { value: undefined, failure: undefined } as const;
+
+/**
+ * Hook that makes an API call, and again `pauseMs` after each answer or when `refresh` is called. It never returns the
+ * answer to another request, and each call ends with an answer or an error.
+ */
+export function useCall<T>(
+  name: string,
+  request: object,
+  { pauseMs }: { readonly pauseMs?: number } = {},
+): CallState<T> & { readonly refresh: () => void } {
+  const [answer, setAnswer] = useState<Answer<T>>();
+  const [round, setRound] = useState(0);
+  const question = JSON.stringify([name, request]);
+  const stateIn = (latest: Answer<T> | undefined): CallState<T> =>
+    latest?.question === question ? latest : UNANSWERED;
+  const refresh = (): void => setRound((before) => before + 1);
   useEffect(() => {
     const abort = new AbortController();
-    const [sent] = JSON.parse(asked);
-    call<T>(name, sent, abort.signal).then(
-      (value) => setState({ value, failure: undefined }),
-      (error: unknown) => {
-        if (abort.signal.aborted) return;
-        const failure = error instanceof Error ? error.message : String(error);
-        setState(({ value }) => ({ value, failure }));
-      },
+    let timer: number | undefined;
+    const show = (news: Partial<CallState<T>>): void => {
+      if (abort.signal.aborted) return;
+      setAnswer((before) => ({ ...stateIn(before), ...news, question }));
+      if (pauseMs !== undefined) timer = setTimeout(refresh, pauseMs);
+    };
+    call<T>(name, request, AbortSignal.any([abort.signal, AbortSignal.timeout(TIMEOUT_MS)])).then(
+      (value) => show({ value, failure: undefined }),
+      (error: Error) => show({ failure: error.message }),
     );
-    return () => abort.abort();
-  }, [name, asked]);
-  return state;
+    return () => {
+      abort.abort();
+      clearTimeout(timer);
+    };
+  }, [question, round, pauseMs]);
+  return { ...stateIn(answer), refresh };
 }
 
 /** React hook that returns a counter which grows every `everyMs` ms, and re-renders the component each time. */

@@ -33,6 +33,9 @@ export function credentialOf({ tenant, certificate }: Identity): string {
   return certificate === undefined ? '' : `certificate ${certificate}`;
 }
 
+const CROSS_ORIGIN =
+  "cross-origin requests from browsers are not allowed. If a proxy serves the dashboard, it must pass on the Host header, and a node without tokens needs the proxy's host name in its --http-url";
+
 type Lookup = (token: string) => Promise<StoredToken | undefined>;
 
 /** Decides from tokens who may use the port, and for what. */
@@ -144,13 +147,11 @@ export class Access {
     const { origin, host = '' } = headers;
     if (origin === undefined) return;
     const from = URL.canParse(origin) ? new URL(origin) : undefined;
-    const isOwn = from?.host === host.toLowerCase() && this.#isOwnName(from.hostname, socket);
-    if (!isOwn)
-      throw new HttpError(
-        403,
-        'ORIGIN_REFUSED',
-        'cross-origin requests from browsers are not allowed',
-      );
+    // A proxy may have replaced `Host`. Over HTTPS the browser's own verdict is in a header that no page can set.
+    const isSameOrigin =
+      from?.host === host.toLowerCase() || headers['sec-fetch-site'] === 'same-origin';
+    if (from === undefined || !isSameOrigin || !this.#isOwnName(from.hostname, socket))
+      throw new HttpError(403, 'ORIGIN_REFUSED', CROSS_ORIGIN);
   }
 
   /**

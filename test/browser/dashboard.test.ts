@@ -207,6 +207,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     const next = page.locator('.member', { hasText: 'Voter' }).first();
     const address = (await next.locator('.address').textContent()) ?? '';
     await next.click();
+    page.once('dialog', (dialog) => dialog.accept());
     await tab.button('Make leader').click();
     await page.locator('.member.leader', { hasText: address }).waitFor();
   });

@@ -80,8 +80,9 @@ function certificatesOf(input: CommandInput): Certificates | undefined {
 function pageOf(target: string, scheme: string): URL {
   const text = /^https?:\/\//i.test(target) ? target : `${scheme}://${target}`;
   if (!URL.canParse(text)) throw new UsageError(`"${target}" is neither a URL nor HOST:PORT`);
-  const url = new URL(text);
-  return new URL(url.pathname.endsWith('/dashboard/') ? url.pathname : '/dashboard/', url.origin);
+  const { origin, pathname } = new URL(text);
+  // Keep the path before `/dashboard/`, which a proxy may have added.
+  return new URL(`${origin}${pathname.replace(/(\/dashboard)?\/*$/, '')}/dashboard/`);
 }
 
 /** Reads the dashboard's one-time login ticket from a response. Throws QuorateError, such as NO_DASHBOARD. */
@@ -91,7 +92,7 @@ async function ticketOf(page: URL, response: IncomingMessage): Promise<string> {
   if (status === 404) {
     throw new QuorateError(
       'NO_DASHBOARD',
-      `${page.origin} does not serve a dashboard: the node was started with --http-dashboard off`,
+      `there is no dashboard at ${page.href}: the path is wrong, or the node was started with --http-dashboard off`,
     );
   }
   const answer: { ticket?: unknown; message?: unknown; code?: unknown } = parsed(text);

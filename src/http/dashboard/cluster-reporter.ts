@@ -33,7 +33,7 @@ const IN_PROGRESS_MS = 1_500;
 const ID_LENGTH_MAX = 32;
 
 /** The part of the report that does not depend on the caller's token. */
-type SharedReport = Omit<ClusterReport, 'canWrite'>;
+type SharedReport = Omit<ClusterReport, 'canWrite' | 'isTokenReadOnly'>;
 
 /** Health and progress of all members. Pages that ask at the same time get the same answer. */
 export function clusterReporter(): Call {
@@ -42,7 +42,8 @@ export function clusterReporter(): Call {
     pending ??= reportCluster(context).finally(() => {
       pending = undefined;
     });
-    return { ...(await pending), canWrite: mayChange(request, context) };
+    const isTokenReadOnly = request.caller.rights.readOnly;
+    return { ...(await pending), canWrite: mayChange(request, context), isTokenReadOnly };
   };
 }
 

@@ -1,40 +1,23 @@
+import type { CallOptions } from '../../client/index.ts';
 import type { MigrationsReport } from '../../dashboard/public.ts';
-import {
-  migrateLine,
-  participantName,
-  pendingProgress,
-  readOverview,
-  withTargetOptions,
-} from '../../migrations/index.ts';
+import { describeNamespace, readOverviewWithFailures } from '../../migrations/index.ts';
 import { withDatabase } from '../http-context.ts';
 import type { Call } from './dashboard-call.ts';
 
 const LOOK_MS = 5_000;
 
-/** Reports a database's migrations and what blocks them, with the same wording as `quorate migrate status`. */
-export const reportMigrations: Call = async (question, context, signal) => {
-  const where = {
-    database: question.database,
-    servers: context.nodeAddress(),
-    tls: context.tlsFlags,
-  };
-  const { statuses, waits } = await withDatabase(context, where.database, (database) =>
-    readOverview(database, undefined, { signal, timeoutMs: LOOK_MS, readFrom: 'any' }),
+/** Reports what `quorate migrate status` shows. The request's flag `local` does the same as its `--local`. */
+export const reportMigrations: Call = async (request, context, signal) => {
+  const servers = context.nodeAddress();
+  const target = { database: request.database, servers, tls: context.tlsFlags };
+  const source: CallOptions = request.flag('local')
+    ? { consistency: 'local', readFrom: servers }
+    : { readFrom: 'any' };
+  const overview = await withDatabase(context, target.database, (database) =>
+    readOverviewWithFailures(database, undefined, { ...source, signal, timeoutMs: LOOK_MS }),
   );
-  const lines = statuses.map((status): MigrationsReport => {
-    const { namespace, participants } = status;
-    const own = waits.filter((wait) => wait.namespace === namespace);
-    return {
-      ...status,
-      participants: participants.map((each) => ({ ...each, name: participantName(each) })),
-      pending: status.pending.map((each) => ({ ...each, progress: pendingProgress(each) })),
-      waits: own.map((wait) => ({
-        migration: wait.migration,
-        why: withTargetOptions(wait.why, namespace, where),
-        who: wait.participants.map(participantName),
-        commands: wait.commands.map((words) => migrateLine(words, namespace, where)),
-      })),
-    };
-  });
-  return { lines };
+  const namespaces: readonly MigrationsReport[] = overview.statuses.map((status) =>
+    describeNamespace(status, overview, target),
+  );
+  return { namespaces };
 };

@@ -35,9 +35,10 @@ const HEADERS: Readonly<Record<string, string>> = {
   'cross-origin-resource-policy': 'same-origin',
 };
 
+/** Redirects `/` and `/dashboard`. The location is relative, so that it keeps a path that a proxy has added. */
 const toPage: Endpoint = {
   type: 'page',
-  answer: async (exchange) => exchange.send(302, { location: ROOT }, ''),
+  answer: async (exchange) => exchange.send(302, { location: 'dashboard/' }, ''),
 };
 
 /** Serves the static files of the dashboard. `read` returns the content of the file with a given name. */

@@ -69,12 +69,14 @@ test('the page gets the migrations of a database, and the programs that take par
   const answer = await post('migrations', { database: 'shop' }, 'first-secret');
   await database.close();
   expect(await answer.json()).toMatchObject({
-    lines: [
+    namespaces: [
       {
         version: 1,
-        participants: [{ name: expect.stringMatching(/^client /), release: '1.0', knows: 1 }],
-        pending: [],
-        waits: [],
+        instances: [
+          { name: expect.stringMatching(/^client /), release: '1.0', state: 'can serve' },
+        ],
+        next: [],
+        problems: [],
         applied: [{ name: '0001_item' }],
       },
     ],
