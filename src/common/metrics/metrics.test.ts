@@ -10,14 +10,14 @@ import { WorkTracker } from './work-tracker.ts';
 test('an endless number of texts and codes uses no further memory', () => {
   const recorder = new RequestRecorder(new TestClock());
   for (let i = 0; i < 5_000; i++) {
-    const statements = [{ sql: `SELECT c${i}${'x'.repeat(4_000)}` }];
+    const statements = [{ sql: `SELECT c${i}${'x'.repeat(i === 4_999 ? 100_000 : 100)}` }];
     recorder.statements.record({ database: 'app', statements, weight: 1, ranMs: 100 + i });
     recorder.failed(`CODE_${i}`);
   }
   const slow = recorder.statements.list();
   expect(slow).toHaveLength(50);
   expect(slow[0]).toMatchObject({ maxMs: 5_099, count: 1 });
-  expect(slow[0].sql.length).toBeLessThan(2_010);
+  expect(slow[0].sql.length).toBeLessThan(32_010);
   const { failures } = recorder.measurements(0, 0);
   expect(Object.keys(failures)).toHaveLength(101);
   expect(failures.OTHER).toBe(4_900);
@@ -40,10 +40,27 @@ test('sampling finds a fast statement that runs often, even in a fixed sequence'
   expect(samples).toBeLessThan(2_500);
 });
 
+const WIDE_SELECT = `SELECT ${Array.from({ length: 300 }, (_, i) => `"t"."c${i}" AS "t_c${i}"`).join(', ')} FROM t`;
+
+test('statements that differ only in their conditions are counted separately', () => {
+  const { statements: recorder } = new RequestRecorder(new TestClock());
+  for (const condition of ['id = 1', 'id = 22', "name LIKE 'a'"]) {
+    const statements = [{ sql: `${WIDE_SELECT} WHERE ${condition}` }];
+    recorder.record({ database: 'app', statements, weight: 1, ranMs: 1 });
+  }
+  expect(recorder.list()).toMatchObject([
+    { sql: `${WIDE_SELECT} WHERE id = ?`, count: 2 },
+    { sql: `${WIDE_SELECT} WHERE name LIKE ?`, count: 1 },
+  ]);
+});
+
 test.each([
   [["INSERT INTO t VALUES (1, 'a''b'), (2.5, x'00') -- secret"], 'INSERT INTO t VALUES (?, ?)'],
   [['SELECT "a" /* secret */\nFROM t WHERE b IN (1, :c, ?3)'], 'SELECT "a" FROM t WHERE b IN (?)'],
-  [[`SELECT '${'secret '.repeat(400)}'`], 'SELECT ?…'],
+  [[`SELECT '${'secret '.repeat(5_000)}'`], 'SELECT ?…'],
+  [[`INSERT INTO t VALUES ${"(1, 'a'), ".repeat(300)}(1, 'a')`], 'INSERT INTO t VALUES (?, ?), (…'],
+  [[`${WIDE_SELECT} WHERE a = 1`], `${WIDE_SELECT} WHERE a = ?`],
+  [[WIDE_SELECT, 'SELECT 1'], `${WIDE_SELECT}; …`],
   [["SELECT 'open", "SELECT 'secret'"], 'SELECT ?; SELECT ?'],
   [['DELETE FROM __quorate_locks', 'SELECT 1'], 'SELECT ?'],
 ])('SQL is shown without its values: %#', (batch, shown) => {

@@ -1,4 +1,4 @@
-import type { Port } from '../../../common/base/index.ts';
+import { type Port, shortened } from '../../../common/base/index.ts';
 import { isDraftConflict } from '../../../common/drafts/index.ts';
 import {
   type ActivityEntry,
@@ -23,6 +23,8 @@ const QUIET_MS = 30_000;
 /** Shortest time between two log messages about holders or queues. Under overload, each timeout may meet another one. */
 const LOG_MS = 1_000;
 const ENTRIES_MAX = 1_000;
+/** Bounds the size of an answer that has that many entries. */
+const SQL_LENGTH_MAX = 2_000;
 const FINDINGS_MAX = 10;
 
 export interface ActiveSession {
@@ -176,7 +178,7 @@ export class Activity {
       client: caller.name,
       ageMs: Math.round(now - Math.max(beganAt, lockedAt)),
       idleMs: request === undefined ? Math.round(now - activeAt) : 0,
-      sql: trail.sql(state === 'holding'),
+      sql: shortened(trail.sql(state === 'holding'), SQL_LENGTH_MAX),
       queued: state === 'waiting' && trail.queued > 0 ? trail.queued : undefined,
       lockReason: trail.lockReason,
     };
