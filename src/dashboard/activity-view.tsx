@@ -1,5 +1,5 @@
 import { CallStatus } from './call-status.tsx';
-import { durationText, numberText, timeText } from './format.ts';
+import { abridged, durationText, numberText, timeText } from './format.ts';
 import { InProgress } from './in-progress.tsx';
 import type { ActivityReport } from './public.ts';
 import { type Column, Table } from './table.tsx';
@@ -9,12 +9,16 @@ import { sqlLink, type ViewProps } from './view.ts';
 
 const PAUSE_MS = 3_000;
 
+/** How much is listed of a long statement. Those of an ORM differ at the end, after the same list of columns. */
+const SQL_HEAD = 50;
+const SQL_TAIL = 150;
+
 const SLOW_COLUMNS: readonly Column<ActivityReport['slowStatements'][number]>[] = [
   [
     'Statement',
     ({ database, sql }) => (
-      <a class="sql" title="Show the query plan" {...sqlLink({ database, sql, plan: 'yes' })}>
-        {sql}
+      <a class="sql wraps" title="Show the query plan" {...sqlLink({ database, sql, plan: 'yes' })}>
+        {abridged(sql, SQL_HEAD, SQL_TAIL)}
       </a>
     ),
   ],

@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import type { ProfileReport } from '../common/metrics/public.ts';
-import { Chart, COLORS, type Line } from './chart.tsx';
+import { Chart } from './chart.tsx';
+import { COLORS, type Line } from './chart-options.ts';
 import { ClusterMap, roleText, stateOf } from './cluster-map.tsx';
 import { bytesText, durationText, numberText, timeText } from './format.ts';
 import { healthOf } from './health.tsx';
@@ -174,8 +175,7 @@ function Charts({ live, cluster: { members } }: Omit<ViewProps, 'hash'>) {
   );
 }
 
-function latencyText(ms: number | undefined): string {
-  if (ms === undefined) return '';
+function latencyText(ms: number): string {
   return ms === 0 ? '0' : durationText(ms);
 }
 

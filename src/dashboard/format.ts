@@ -6,11 +6,12 @@ export function bytesText(bytes: number | undefined): string {
 }
 
 const WHOLE = new Intl.NumberFormat('en');
+const SMALL = new Intl.NumberFormat('en', { maximumSignificantDigits: 2 });
 
+/** Formats a count or a measurement, which may be rounded. It is not for the values of a query. */
 export function numberText(value: number | undefined): string {
   if (value === undefined) return '';
-  if (value !== 0 && Math.abs(value) < 10 && !Number.isInteger(value)) return value.toFixed(1);
-  return WHOLE.format(Math.round(value));
+  return Math.abs(value) < 10 ? SMALL.format(value) : WHOLE.format(Math.round(value));
 }
 
 /** Formats a count with its noun in the singular or plural, such as '1 table' or '2 tables'. */
@@ -19,8 +20,7 @@ export function countText(count: number, singular: string, plural = `${singular}
 }
 
 export function durationText(ms: number): string {
-  if (ms < 10) return `${ms.toFixed(1)} ms`;
-  if (ms < 1_000) return `${Math.round(ms)} ms`;
+  if (ms < 1_000) return `${numberText(ms)} ms`;
   if (ms < 60_000) return `${(ms / 1_000).toFixed(1)} s`;
   if (ms < 3_600_000) return `${Math.round(ms / 60_000)} min`;
   if (ms < 172_800_000) return `${Math.round(ms / 3_600_000)} h`;
@@ -31,6 +31,16 @@ export function timeText(ms: number): string {
   const date = new Date(ms);
   const isToday = date.toDateString() === new Date().toDateString();
   return isToday ? date.toLocaleTimeString() : date.toLocaleString();
+}
+
+const GRAPHEMES = new Intl.Segmenter();
+
+/** Keeps about the first `head` and the last `tail` characters, with '…' between them. It splits no emoji or accent. */
+export function abridged(text: string, head: number, tail = 0): string {
+  if (text.length <= head + tail) return text;
+  const graphemes = GRAPHEMES.segment(text);
+  const boundary = (at: number): number => graphemes.containing(at)?.index ?? text.length;
+  return `${text.slice(0, boundary(head))}…${text.slice(boundary(text.length - tail))}`;
 }
 
 export function textOf(cell: Cell = null): string {

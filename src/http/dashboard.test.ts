@@ -113,7 +113,7 @@ describe('values', () => {
       0.5,
       { kind: 'real', text: 'Infinity' },
       null,
-      { kind: 'blob', text: '00ff', length: 2 },
+      { kind: 'blob', text: '00ff' },
       '',
     ]);
   });

@@ -29,12 +29,8 @@ export class Tab {
   }
 
   /** Starts a browser with a new profile below `root`. */
-  static async launch(
-    root: string,
-    options: BrowserOptions = {},
-    openBrowser: typeof openChromium = openChromium,
-  ): Promise<Tab> {
-    const browser = await openBrowser(mkdtempSync(join(root, 'profile-')), options);
+  static async launch(root: string, options: BrowserOptions = {}): Promise<Tab> {
+    const browser = await openChromium(mkdtempSync(join(root, 'profile-')), options);
     const page = browser.pages()[0] ?? (await browser.newPage());
     await page.addInitScript(REPORT_VIOLATIONS);
     return new Tab(page);

@@ -1,7 +1,7 @@
-import type { Value } from '../../common/base/index.ts';
+import { beginningOf, type Value } from '../../common/base/index.ts';
 import type { Cell } from '../../dashboard/public.ts';
 
-/** Maximum length shown: characters of a text, or bytes of a blob. */
+/** Maximum length shown: UTF-16 units of a text, or bytes of a blob. */
 const TEXT_SHOWN = 16 * 1024;
 const BLOB_SHOWN = 64;
 
@@ -9,7 +9,7 @@ const BLOB_SHOWN = 64;
 export function cellOf(value: Value): Cell {
   if (typeof value === 'string') {
     if (value.length <= TEXT_SHOWN) return value;
-    return { kind: 'text', text: value.slice(0, TEXT_SHOWN), length: value.length };
+    return { kind: 'text', text: beginningOf(value, TEXT_SHOWN), length: charactersIn(value) };
   }
   if (typeof value === 'bigint') {
     const number = Number(value);
@@ -22,9 +22,15 @@ export function cellOf(value: Value): Cell {
   }
   if (value === null) return null;
   const text = Buffer.from(value.subarray(0, BLOB_SHOWN)).toString('hex');
-  return { kind: 'blob', text, length: value.length };
+  return { kind: 'blob', text, length: value.length > BLOB_SHOWN ? value.length : undefined };
 }
 
+/** Counts code points, as SQLite's `length()` does, by leaving out the second half of each surrogate pair. */
+function charactersIn(text: string): number {
+  return text.replace(/[\udc00-\udfff]/g, '').length;
+}
+
+/** Estimates the length of a cell in JSON. */
 export function sizeOf(cell: Cell): number {
   if (typeof cell === 'string') return cell.length + 3;
   return cell !== null && typeof cell === 'object' ? cell.text.length + 40 : 12;
