@@ -106,6 +106,28 @@ describe.each([
     expect(right.received.length).toBe(500_000);
   });
 
+  test.runIf('transfer' in ArrayBuffer.prototype)(
+    'long buffers are freed once they are sent or delivered, but only those that were released',
+    async () => {
+      const [left, right] = pipe();
+      const [released, kept] = [1, 2].map((byte) => new Uint8Array(100_000).fill(byte));
+      const shared = new Uint8Array(1_000).fill(3);
+      const sent = Buffer.concat([released, kept, shared.subarray(0, 10)]);
+      const delivered: Uint8Array[] = [];
+      right.answer = (bytes) => {
+        delivered.push(bytes);
+        return Uint8Array.of(0);
+      };
+      left.connection.writeAll([released, kept, shared.subarray(0, 10)]);
+      left.connection.release?.(released);
+      left.connection.release?.(shared.subarray(0, 10));
+      await until(() => left.drains === 1);
+      expect(right.received.equals(sent)).toBe(true);
+      const lengths = [released, kept, shared, ...delivered].map(({ length }) => length);
+      expect(lengths).toEqual([0, 100_000, 1_000, 0]);
+    },
+  );
+
   test('data written before the end arrives', async () => {
     const [left, right] = pipe();
     left.connection.write(Uint8Array.of(1, 2, 3));

@@ -1,5 +1,10 @@
 import { MessageChannel, type MessagePort } from 'node:worker_threads';
-import { type Connection, type ConnectionEvents, totalLength } from '../../common/base/index.ts';
+import {
+  type Connection,
+  type ConnectionEvents,
+  must,
+  totalLength,
+} from '../../common/base/index.ts';
 import { clearTimeout, nextTick, setTimeout } from '../../common/platform/index.ts';
 
 /**
@@ -16,6 +21,9 @@ const TAKEN_MS = 10;
 const STRING_BYTES = 2048;
 const scratch = Buffer.alloc(STRING_BYTES);
 
+/** From this size on, buffers are freed at once. V8 answers every 10 MB or so of such garbage with a full collection. */
+const FREED_BYTES = 64 * 1024;
+
 /** A message between the pipe's ends. `taken` is how many received bytes the sender has newly consumed. */
 type PipeMessage = 'end' | readonly [taken: number, bytes: string | Uint8Array];
 
@@ -27,6 +35,8 @@ export class PipeConnection implements Connection {
   readonly #waiting: Uint8Array[] = [];
   #events: ConnectionEvents | undefined;
   #outbox: Uint8Array[] = [];
+  /** The chunks of the outbox that nothing else uses. */
+  #released: Uint8Array[] = [];
   #taken = 0;
   /** Restarted for each request instead of being cancelled and created again, which costs more. */
   #takenTimer: NodeJS.Timeout | undefined;
@@ -56,6 +66,10 @@ export class PipeConnection implements Connection {
 
   writeAll(chunks: readonly Uint8Array[]): void {
     for (const chunk of chunks) this.write(chunk);
+  }
+
+  release(bytes: Uint8Array): void {
+    if (bytes.length >= FREED_BYTES && this.#outbox.length > 0) this.#released.push(bytes);
   }
 
   pause(): void {
@@ -88,6 +102,7 @@ export class PipeConnection implements Connection {
     const bytes = join(this.#outbox);
     this.#outbox = [];
     this.#post(bytes);
+    while (this.#released.length > 0) free(must(this.#released.pop()));
   }
 
   /** Acknowledges consumed bytes in batches, since acknowledging each chunk would double the cost of a request. */
@@ -136,6 +151,7 @@ export class PipeConnection implements Connection {
       if (bytes === undefined) return;
       this.#take(bytes.length);
       events.data(bytes);
+      free(bytes);
     }
   }
 
@@ -174,6 +190,12 @@ function join(chunks: readonly Uint8Array[]): string | Uint8Array<ArrayBuffer> {
     at += chunk.length;
   }
   return bytes === scratch ? scratch.toString('latin1', 0, length) : bytes;
+}
+
+/** Frees the buffer of long bytes by detaching it. Node 20 lacks `transfer`, and leaves it to the garbage collector. */
+function free(bytes: Uint8Array): void {
+  const buffer: ArrayBufferLike & { transfer?(length: number): unknown } = bytes.buffer;
+  if (bytes.length >= FREED_BYTES) buffer.transfer?.(0);
 }
 
 /** Returns a plain Uint8Array, because a Buffer's `slice` shares memory instead of copying. */

@@ -326,8 +326,13 @@ const SHARED_BYTES = 64 * 1024;
 export function copyToShare(bytes: Uint8Array): Uint8Array {
   if (bytes.length < SHARED_BYTES) return bytes.slice();
   const copy = new Uint8Array(new SharedArrayBuffer(bytes.length));
-  copy.set(bytes);
+  copyBytes(bytes, copy);
   return copy;
+}
+
+/** Like `target.set(source, at)`, which copies shared memory word by word and takes four times as long. */
+export function copyBytes(source: Uint8Array, target: Uint8Array, at = 0): void {
+  Buffer.prototype.copy.call(source, target, at);
 }
 
 /** Returns the bytes of a buffer, or of a view of one, in memory of their own. */

@@ -1,5 +1,5 @@
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
-import { withResolvers } from '../../base/index.ts';
+import { copyBytes, withResolvers } from '../../base/index.ts';
 import { CODE_RANGE_MB, requireSpaceForThread } from '../threads/address-space.ts';
 import { threadOptions } from '../threads/threads.ts';
 
@@ -124,7 +124,7 @@ export class FileThread {
       let length = 0;
       for (const chunk of task[2]) {
         const fitting = chunk.subarray(0, COPY_BYTES - length);
-        this.#memory.set(fitting, length);
+        copyBytes(fitting, this.#memory, length);
         length += fitting.length;
       }
       this.#port.postMessage([task[0], task[1], length, task[3]]);

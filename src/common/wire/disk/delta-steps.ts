@@ -59,6 +59,7 @@ export class DeltaWindow {
   readonly #view: DataView;
   /** For each hash of six bytes, where in the window they were last seen. */
   readonly #positions: Int32Array;
+  /** For each page, how many of its words have changed. Counting stops where more would decide nothing. */
   readonly #changedWords: Int32Array;
   #hashShift = 0;
 
@@ -152,7 +153,7 @@ export class DeltaWindow {
     for (let page = 0; page < count; page++) {
       let changed = 0;
       const end = (page + 1) * PAGE_WORDS;
-      for (let i = page * PAGE_WORDS; i < end; i++) {
+      for (let i = page * PAGE_WORDS; i < end && changed < SEARCHED_WORDS_MIN; i++) {
         if (words[i] !== words[i + halfWords]) changed++;
       }
       this.#changedWords[page] = changed;
