@@ -6,16 +6,15 @@ import { type CommandInput, DEFAULT_ADDRESS, UsageError } from '../../settings/i
 import { type Command, groupedOptions } from '../command.ts';
 import { connectionOrLocal, TOKEN_CONNECTION_OPTIONS } from '../connection-options.ts';
 import { hintAtMissingDatabase, whyNoLeader } from '../database-hints.ts';
-import { developmentAddress, onlyDatabase } from '../development-node.ts';
 import { TABLE_MODES } from '../tables/table-options.ts';
-import { interruptible } from '../terminal/interrupt.ts';
+import { INTERRUPTED_CODE, interruptible } from '../terminal/interrupt.ts';
 import { writeData } from '../terminal/output.ts';
 import { withTlsOptions } from '../terminal/suggested-commands.ts';
 import { BackupConnection } from './backup-connection.ts';
+import { BACKUP_OPTIONS } from './backup-options.ts';
 import { runCommand } from './commands/commands.ts';
 import { encodingOf } from './input/encoding.ts';
 import { groupArguments } from './input/words.ts';
-import { BACKUP_OPTIONS, INTERRUPTED_CODE, withBackupConnection } from './open-backup.ts';
 import { BYTE_ORDER_MARK, Output, shellMode } from './output/output.ts';
 import { Script, TYPED } from './script.ts';
 import { causeOf, describeError, withPosition } from './script-errors.ts';
@@ -91,11 +90,13 @@ export const sqlShellCommand: Command = {
 async function runShell(input: CommandInput): Promise<number> {
   if (input.has('backup')) return await runOnBackup(input);
   input.refuse(BACKUP_OPTIONS, 'with --backup');
-  const local = await developmentAddress(input);
+  // The code for a local node and for backups is loaded on demand, since it would slow down each start of the shell.
+  const development = input.has('servers') ? undefined : await import('../development-node.ts');
+  const local = await development?.developmentAddress(input);
   const connection = connectionOrLocal(input, local);
   // A script's statements must go to the same database each time.
   const mayChoose = local !== undefined && input.positionals.length === 0 && process.stdin.isTTY;
-  const only = mayChoose ? await onlyDatabase(connection) : undefined;
+  const only = mayChoose ? await development?.onlyDatabase(connection) : undefined;
   const [name = only ?? 'app', ...rest] = input.positionals;
   // With --servers the database has no default, so that a dump is not loaded into the wrong one.
   const isUnnamed = input.has('servers') && input.positionals.length === 0;
@@ -132,6 +133,7 @@ async function runOnBackup(input: CommandInput): Promise<number> {
     );
   checkName(name, rest);
   const startSession = sessionStarter(input);
+  const { withBackupConnection } = await import('./open-backup.ts');
   return await withBackupConnection(input, name, async (connection, signal) => {
     const session = startSession(connection);
     try {

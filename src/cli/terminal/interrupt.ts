@@ -1,6 +1,8 @@
 import process from 'node:process';
 import { onStopSignal } from '../../app/index.ts';
 
+export const INTERRUPTED_CODE = 130;
+
 /**
  * Calls `run` with a signal that the first SIGINT or SIGTERM aborts. One after that, a second or more later, kills the process.
  * SIGHUP aborts it too, and ends the process once `run` has removed its temporary files, which may be decrypted.
@@ -60,7 +62,7 @@ export function stoppable(
     run(signal).catch((error: unknown) => {
       if (!signal.aborted) throw error;
       console.error(`quorate: stopped; ${describeProgress()}`);
-      return 130;
+      return INTERRUPTED_CODE;
     }),
   );
 }

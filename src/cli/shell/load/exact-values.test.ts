@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type ShellWorld, startShellWorld } from '../../../../test/support/cli/shell-world.ts';
 import { seedsOr } from '../../../../test/support/seeds.ts';
-import { randomBelow, SeededRandom } from '../../../common/base/index.ts';
+import { must, randomBelow, SeededRandom } from '../../../common/base/index.ts';
 import { forEachLiteralRow } from './exact-values.ts';
 import type { Queries } from './row-reader.ts';
 
@@ -15,8 +15,9 @@ afterAll(() => world.close());
 
 /** Parts of strings as hexadecimal: ASCII, a quote, line breaks, characters of 2 to 4 bytes, a byte-order mark, U+FFFF. */
 const VALID = ['61', '27', '0A', '0D', '5C6E', 'C3A9', 'E282AC', 'F09F9880', 'EFBBBF', 'EFBFBF'];
-/** Latin-1, a lone continuation, cut and overlong characters, a surrogate, one beyond Unicode, NUL, a true U+FFFD. */
-const DOUBTFUL = ['FC', '80', 'E282', 'C080', 'EDA080', 'F4908080', '00', 'EFBFBD'];
+/** Latin-1, a lone continuation, cut and overlong characters, a surrogate, one beyond Unicode, a true U+FFFD, Latin-1 after NUL. */
+const DOUBTFUL = ['FC', '80', 'E282', 'C080', 'EDA080', 'F4908080', 'EFBFBD', '00FC'];
+const NUL = '00';
 const OTHERS = ['NULL', '-9223372036854775808', '7', '2.0', '0.1', '9e999', "x''", "x'ff00'"];
 
 /** Returns rows as SQL. `doubtful` is in the middle of one string, if given. */
@@ -49,6 +50,22 @@ async function literals(source: Queries, rowid?: string): Promise<[string[], num
   return [rows, queries];
 }
 
+/** Cuts the strings of results at a NUL, as dqlite's protocol does. */
+function cuttingAtNul(source: Queries): Queries {
+  const cut = <R extends object>(row: R): R => {
+    for (const [name, value] of Object.entries(row))
+      if (typeof value === 'string') Reflect.set(row, name, value.split('\0')[0]);
+    return row;
+  };
+  return {
+    query: source.query.bind(source),
+    first: async <R extends object>(sql: string) => cut(must(await source.first<R>(sql))),
+    async *stream(...call) {
+      for await (const row of source.stream(...call)) yield cut(row);
+    },
+  };
+}
+
 test.each(seedsOr(3))(
   'rows are the same whether strings are read as strings or as bytes, and load as they were: seed %d',
   async (seed) => {
@@ -56,13 +73,17 @@ test.each(seedsOr(3))(
     const database = world.connect(`literals-${seed}`);
     const look = 'SELECT quote(v1), typeof(v0), hex(v0), hex(c) FROM t';
     await database.execute('CREATE TABLE t(v1, v0 TEXT, c DATETIME)');
-    for (const doubtful of ['', ...DOUBTFUL]) {
+    for (const doubtful of ['', NUL, ...DOUBTFUL]) {
       await database.transaction(async (tx) => {
         await tx.execute('DELETE FROM t');
         await tx.execute(`INSERT INTO t VALUES ${drawnRows(random, doubtful)}`);
         const stored = await tx.query(look);
         const [asBytes] = await literals(tx);
-        expect(await literals(tx, 'rowid')).toEqual([asBytes, doubtful === '' ? 1 : 2]);
+        expect(await literals(tx, 'rowid')).toEqual([asBytes, DOUBTFUL.includes(doubtful) ? 2 : 1]);
+        expect(await literals(cuttingAtNul(tx), 'rowid')).toEqual([
+          asBytes,
+          doubtful === '' ? 1 : 2,
+        ]);
         await tx.execute('DELETE FROM t');
         await tx.execute(`INSERT INTO t VALUES ${asBytes.join()}`);
         expect(await tx.query(look)).toEqual(stored);

@@ -42,13 +42,14 @@ export async function forEachLiteralRow(
   let taken = 0;
   if (rowid !== undefined) {
     let isExact = true;
+    const plainColumn = (await keepsNul(connection)) ? (column: string) => column : withoutNul;
     for await (const row of read(plainColumn, 0)) {
       // Read on to the end, because leaving the loop would cancel the query, which can end its transaction.
       if (!isExact) continue;
-      const literals = tuple(Object.values(row), sqlValue);
-      isExact = !literals.includes(REPLACEMENT);
+      const values = Object.values(row);
+      isExact = !values.some(mayBeAltered);
       if (!isExact) continue;
-      take(literals);
+      take(tuple(values, sqlValue));
       taken++;
     }
     if (isExact) return;
@@ -62,8 +63,18 @@ function tuple(values: readonly Value[], literal: (value: Value) => string): str
   return `${text})`;
 }
 
-/** Selects a column as it is. dqlite's protocol would cut a string at a NUL, so such a string counts as undecodable. */
-function plainColumn(column: string): string {
+function mayBeAltered(value: Value): boolean {
+  return typeof value === 'string' && value.includes(REPLACEMENT);
+}
+
+/** Whether strings arrive whole. dqlite's protocol cuts them at a NUL. */
+async function keepsNul(connection: Queries): Promise<boolean> {
+  const probe = await connection.first<{ text: string }>('SELECT char(0) AS text');
+  return probe?.text === '\0';
+}
+
+/** Selects a column so that a string with a NUL counts as undecodable. This doubles the time of the query. */
+function withoutNul(column: string): string {
   return `CASE WHEN typeof(${column}) = 'text' AND instr(${column}, char(0)) THEN '${REPLACEMENT}' ELSE ${column} END`;
 }
 
