@@ -81,6 +81,7 @@ export function rowJson(row: readonly Value[]): string {
 
 /** Returns the JSON that describes a result's columns. `types` are their declared types, '' for expressions. */
 export function columnsJson(names: readonly string[], types: readonly string[]): string {
+  if (names.length === 0) return '[]';
   return JSON.stringify(names.map((name, i) => ({ name, decltype: types[i] || null })));
 }
 

@@ -1,4 +1,4 @@
-import { isInt64, type Value } from '../../common/base/index.ts';
+import { escapedForJson, isInt64, type Value } from '../../common/base/index.ts';
 import { ProtocolError, recordOf, textOf } from './fields.ts';
 
 const INTEGER = /^[+-]?\d{1,20}$/;
@@ -52,7 +52,7 @@ export function valueJson(value: Value): string {
     case 'number':
       return `{"type":"float","value":${floatJson(value)}}`;
     case 'string':
-      return `{"type":"text","value":${JSON.stringify(value)}}`;
+      return `{"type":"text","value":"${escapedForJson(value)}"}`;
     default: {
       const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
       return `{"type":"blob","base64":"${bytes.toString('base64').replace(/=+$/, '')}"}`;
@@ -69,5 +69,5 @@ export function floatJson(value: number): string {
   if (value === Number.NEGATIVE_INFINITY) return '-1e999';
   if (Object.is(value, -0)) return '-0.0';
   const text = String(value);
-  return /^-?\d+$/.test(text) ? `${text}.0` : text;
+  return Number.isInteger(value) && !text.includes('e') ? `${text}.0` : text;
 }

@@ -2,7 +2,7 @@ import { SQLITE } from '../../../common/base/index.ts';
 import { ACTION } from '../authorizer.ts';
 import type { Execution } from '../execution.ts';
 import type { CreateFile } from '../vfs/temporary-files.ts';
-import type { Pointer } from '../wasm/sqlite-exports.ts';
+import type { Pointer, SqliteExports } from '../wasm/sqlite-exports.ts';
 import type { LoggedTable } from './logged-tables.ts';
 import { RowBuffer } from './row-buffer.ts';
 import { encodeRow } from './row-encoding.ts';
@@ -66,9 +66,11 @@ export class RowCollector implements SavepointListener {
     const position = this.#positions.get(name);
     if (position === undefined || schema !== 'main' || this.#failure !== undefined) return;
     const table = this.#tables[position];
+    const { exports } = this.#execution.library;
     try {
-      const old = action === ACTION.INSERT ? null : this.#row(table, 'sqlite3_preupdate_old');
-      const fresh = action === ACTION.DELETE ? null : this.#row(table, 'sqlite3_preupdate_new');
+      const old = action === ACTION.INSERT ? null : this.#row(table, exports.sqlite3_preupdate_old);
+      const fresh =
+        action === ACTION.DELETE ? null : this.#row(table, exports.sqlite3_preupdate_new);
       this.#buffer.add([position, old, fresh]);
     } catch (error) {
       this.#failure = error;
@@ -77,11 +79,11 @@ export class RowCollector implements SavepointListener {
     }
   }
 
-  #row(table: LoggedTable, read: 'sqlite3_preupdate_old' | 'sqlite3_preupdate_new'): string {
+  #row(table: LoggedTable, read: SqliteExports['sqlite3_preupdate_old']): string {
     const { library, db } = this.#execution;
     const stored = (column: number): Pointer => {
       library.words[library.out >> 2] = 0;
-      const code = library.exports[read](db, column, library.out);
+      const code = read(db, column, library.out);
       const value = library.words[library.out >> 2];
       if (code !== SQLITE.OK || value === 0) throw this.#execution.errorOf(code || SQLITE.NOMEM);
       return value;

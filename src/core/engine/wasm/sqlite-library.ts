@@ -4,6 +4,7 @@ import {
   baseName,
   QuorateError,
   SQLITE,
+  shortText,
 } from '../../../common/base/index.ts';
 import type { TimeZone } from '../../../common/time-zones/index.ts';
 import type { Allowance } from '../budgets/allowance.ts';
@@ -292,7 +293,8 @@ export class SqliteLibrary {
   text(at: Pointer): string {
     if (at === 0) return '';
     const { bytes } = this;
-    return this.buffer.toString('utf8', at, bytes.indexOf(0, at));
+    const end = bytes.indexOf(0, at);
+    return shortText(bytes, at, end - at) ?? this.buffer.toString('utf8', at, end);
   }
 
   /** Returns a C function pointer for a JavaScript function that must not throw. `link()` makes it callable. */
