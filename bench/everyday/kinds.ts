@@ -2,12 +2,13 @@ import { BLOBS_OUT, DUMP, FEED, NARROW_ROWS, WIDE_ROWS } from './exports.ts';
 import { BATCH, BLOBS_IN, INSERT_LOOP, READ_THEN_WRITE } from './imports.ts';
 import type { Kind } from './kind.ts';
 import { LOCK_WAITERS } from './locks.ts';
-import { NEW_TENANT, TEST_DATABASE, TEST_FILE } from './new-databases.ts';
+import { NEW_TENANT, REPLAYED_TENANT, TEST_DATABASE, TEST_FILE } from './new-databases.ts';
 
 export const KINDS: Readonly<Record<string, Kind>> = {
   'new/test': TEST_DATABASE,
   'new/test-file': TEST_FILE,
   'new/tenant': NEW_TENANT,
+  'new/tenant-replayed': REPLAYED_TENANT,
   'in/loop': INSERT_LOOP,
   'in/read-then-write': READ_THEN_WRITE,
   'in/batch': BATCH,

@@ -83,16 +83,17 @@ export const TEST_FILE: Kind = {
   },
 };
 
-export const NEW_TENANT: Kind = {
-  title: "a new tenant's database with N migrations",
+/** `lastSql` is added to the last migration on our side. */
+const newTenant = (title: string, lastSql = ''): Kind => ({
+  title,
   sizes: SIZES,
   peers: { embedded: 'better-sqlite3' },
   async prepare(rig, side, size) {
     if (side !== 'embedded')
       return { call: async () => migrateAndClose(await rig.sync(side), size) };
     const [{ defineMigrations, sqlMigration }, node] = [await rig.quorate(), await rig.node()];
-    const entries = migrationsOf(size).map(([name, sql]) =>
-      sqlMigration(name, sql, { kind: 'expand' }),
+    const entries = migrationsOf(size).map(([name, sql], i) =>
+      sqlMigration(name, i === size - 1 ? sql + lastSql : sql, { kind: 'expand' }),
     );
     const [migrations, prefix] = [defineMigrations({ entries }), rig.newName()];
     const open = async (name: string, databases?: string): Promise<Database> => {
@@ -104,4 +105,10 @@ export const NEW_TENANT: Kind = {
     await open('template', `${prefix}-*`);
     return { call: async (number) => readAndClose(await open(String(number))) };
   },
-};
+});
+
+export const NEW_TENANT = newTenant("a new tenant's database with N migrations");
+export const REPLAYED_TENANT = newTenant(
+  "a new tenant's database with N migrations, of which one uses the time",
+  "INSERT INTO model0 (title) VALUES (date('now'));",
+);

@@ -1,3 +1,4 @@
+import { digestOf } from '../common/migration-rules/index.ts';
 import type { Migrations } from './define.ts';
 
 /** SQL cannot call these functions without naming them, if only in a default or a trigger of an earlier migration. */
@@ -18,4 +19,10 @@ export function reproducibleText(migrations: Migrations): string | undefined {
     return value;
   });
   return isReproducible ? text : undefined;
+}
+
+/** Returns a digest of what these lists do to a new database; undefined if two runs may differ. */
+export function replayDigest(lists: readonly Migrations[]): string | undefined {
+  const texts = lists.map(reproducibleText);
+  return texts.includes(undefined) ? undefined : digestOf(texts.join());
 }

@@ -10,6 +10,7 @@ import {
 import type { Migrations } from '../define.ts';
 import { hasApplied, isNeeded } from '../inspect/goal.ts';
 import type { RecordedHistory } from '../recorded.ts';
+import { replayDigest } from '../reproducible.ts';
 import { contractWorkOf } from '../schema-client.ts';
 import { acceptOrder } from './accept-order.ts';
 import { type Applier, applyMigration } from './applier.ts';
@@ -79,6 +80,8 @@ export class Coordinator {
   readonly #waiters = new Set<() => void>();
   /** The change token of the migration tables before the current round, if the application was waiting then. */
   #token: string | undefined;
+  /** Set for a tenant whose migrations the leader may take from an image. */
+  #replay: string | undefined;
   #closed = false;
   readonly #abandon = new AbortController();
   /** Ends the loop's current sleep. */
@@ -259,6 +262,8 @@ export class Coordinator {
           await acceptOrder(this.#options, known[i], lists[i], call);
         }
         migrations.splice(0, lists.length, ...lists);
+        if (isFirst && template !== undefined && this.#options.mode === 'coordinate')
+          this.#replay = replayDigest(lists);
         const hasChanged = lists.some((each, i) => each !== known[i]);
         return { kind: 'compared', lists: hasChanged ? lists : undefined };
       }
@@ -299,7 +304,8 @@ export class Coordinator {
       .filter(({ name }) => report === undefined || !hasApplied(migrations, report, name))
       .map(contractWorkOf);
     const due = { migrations, step, version, others, contracts, repeats, repeatsAtOnce };
-    return { kind: 'migrated', by: await applyMigration(this.#applier, due) };
+    const replay = this.#replay;
+    return { kind: 'migrated', by: await applyMigration(this.#applier, { ...due, replay }) };
   }
 
   /** Reads the token before a round, so that a change during the round ends the next pause. */

@@ -29,6 +29,8 @@ export interface DueMigration {
    * in the same transaction, so that none of them finds the new tables without their triggers and views.
    */
   readonly repeatsAtOnce?: boolean | undefined;
+  /** See `replayDigest`; undefined unless the database is a tenant. */
+  readonly replay?: string | undefined;
 }
 
 /** The migrations that must pass a dry run together with one that is due. */

@@ -18,6 +18,8 @@ const OF_THE_RUN = new Set([
   'by_participant',
   'started_ms',
   'finished_ms',
+  'at_ms',
+  'by_operator',
   'token',
   'pages',
 ]);
@@ -45,7 +47,7 @@ export async function openedBy(options: OpenOptions): Promise<TestDatabase> {
   return { run: runs.at(-1)?.run_id, content: await contentOf(database) };
 }
 
-async function contentOf(database: Database<PlainRow>): Promise<TestDatabase['content']> {
+export async function contentOf(database: Database<PlainRow>): Promise<TestDatabase['content']> {
   const content: Record<string, unknown> = {
     header: await database.query('select * from pragma_user_version, pragma_application_id'),
   };

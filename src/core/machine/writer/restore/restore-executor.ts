@@ -186,6 +186,33 @@ function commit(
   return replacePages(work, staging, fork);
 }
 
+/** Replaces the database with pages that the leader has itself, after `adjust` has written to them. Needs the write lock. */
+export function replaceWithImage<T>(
+  work: RestoreWork,
+  image: Uint8Array,
+  adjust: (source: InternalSql) => T,
+): T {
+  const { state, job, database } = work;
+  const goal = { replaces: true, tables: [] };
+  const staging = new Staging(database.store, image.length / PAGE_SIZE_BYTES, goal);
+  let source: InternalSql | undefined;
+  try {
+    staging.receive(image);
+    const fork = staging.staged.fork();
+    const sql = openSource(state, fork);
+    source = sql;
+    const adjusted = state.guard.run(job, () => {
+      prepareReplacement(work, sql);
+      return sql.transaction(() => adjust(sql));
+    });
+    replacePages(work, staging, fork);
+    return adjusted;
+  } finally {
+    source?.connection.close();
+    staging.discard();
+  }
+}
+
 /** Throws DATABASE_CHANGED if the restore would undo a write that its client has not seen. */
 function checkContent({ state, job, database }: RestoreWork, expected: string): void {
   job.isSureToFinish = true;
