@@ -8,7 +8,7 @@ import {
 import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
 import { SQLite, type SQLNamespace, sql } from '@codemirror/lang-sql';
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from '@codemirror/language';
-import { Compartment, EditorState } from '@codemirror/state';
+import { Annotation, Compartment, EditorState, Transaction } from '@codemirror/state';
 import { drawSelection, EditorView, keymap, placeholder } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
 
@@ -50,9 +50,12 @@ const THEME = EditorView.theme({
   },
 });
 
+/** Marks a change that the page has made, and not the user. */
+const LOADED = Annotation.define<boolean>();
+
 export interface EditorOptions {
-  readonly text: string;
   readonly run: () => void;
+  /** Called when the user has edited the text. */
   readonly changed: (text: string) => void;
 }
 
@@ -61,14 +64,13 @@ export class SqlEditor {
   readonly #view: EditorView;
   readonly #language = new Compartment();
 
-  constructor(container: HTMLElement, { text, run, changed }: EditorOptions) {
+  constructor(container: HTMLElement, { run, changed }: EditorOptions) {
     const root = container.shadowRoot ?? container.attachShadow({ mode: 'open' });
     const runs = (): boolean => {
       run();
       return true;
     };
     const state = EditorState.create({
-      doc: text,
       extensions: [
         keymap.of([
           { key: 'Mod-Enter', run: runs },
@@ -89,13 +91,28 @@ export class SqlEditor {
         EditorView.lineWrapping,
         EditorView.contentAttributes.of({ 'aria-label': 'SQL' }),
         placeholder('SELECT …'),
-        EditorView.updateListener.of((update) => {
-          if (update.docChanged) changed(update.state.doc.toString());
+        EditorView.updateListener.of(({ docChanged, transactions }) => {
+          if (docChanged && !transactions.some((each) => each.annotation(LOADED)))
+            changed(this.text);
         }),
       ],
     });
     this.#view = new EditorView({ state, parent: root, root });
     this.#view.focus();
+  }
+
+  get text(): string {
+    return this.#view.state.doc.toString();
+  }
+
+  /** Replaces the text, which the user cannot undo. If it is the same, the selection stays. */
+  set text(text: string) {
+    if (text === this.text) return;
+    this.#view.dispatch({
+      changes: { from: 0, to: this.#view.state.doc.length, insert: text },
+      selection: { anchor: 0 },
+      annotations: [LOADED.of(true), Transaction.addToHistory.of(false)],
+    });
   }
 
   /** Sets the table and column names for autocompletion. */
@@ -109,7 +126,7 @@ export class SqlEditor {
     const { state } = this.#view;
     const { from, to } = state.selection.main;
     const selected = state.sliceDoc(from, to);
-    return selected.trim() === '' ? state.doc.toString() : selected;
+    return selected.trim() === '' ? this.text : selected;
   }
 
   destroy(): void {

@@ -1,34 +1,45 @@
 import { textOf } from './format.ts';
-import type { StatementReport } from './public.ts';
+import { ResultHeader, type ResultProps } from './result-header.tsx';
+
+type Hint = readonly [kind: string, text: string];
 
 interface Step {
   readonly id: string;
   readonly parent: string;
   readonly detail: string;
+  readonly hint: Hint | undefined;
 }
 
-/** Returns a hint about the cost of a query plan step, based on SQLite's description of the step. */
-function hintOf(detail: string): readonly [kind: string, text: string] | undefined {
-  if (/^SCAN .* USING .*INDEX/.test(detail)) return ['', 'reads a whole index'];
-  if (/^SCAN (?!CONSTANT)/.test(detail)) return ['slow', 'reads every row: an index may help'];
+/**
+ * Explains SQLite's description of a step. A plan shows neither conditions nor a LIMIT, so it does not tell how many
+ * rows a scan reads, or whether it needs them all.
+ */
+function hintOf(detail: string, hasWhere: boolean): Hint | undefined {
+  if (/^SCAN .* VIRTUAL TABLE INDEX /.test(detail))
+    return ['', 'the virtual table finds the rows itself'];
+  if (/^SCAN .* USING .*INDEX/.test(detail))
+    return ['', 'reads row by row, in the order of an index'];
+  if (/^SCAN (?!(\d+ )?CONSTANT ROW)/.test(detail)) {
+    if (!hasWhere) return ['', 'reads row by row'];
+    return ['slow', 'reads row by row: if WHERE rejects most rows, an index may help'];
+  }
   if (/^SEARCH .* USING AUTOMATIC/.test(detail)) {
     return ['slow', 'builds a temporary index for this query: a permanent index may help'];
   }
   if (/^SEARCH /.test(detail)) return ['good', 'looks rows up in an index'];
-  if (/^USE TEMP B-TREE/.test(detail))
-    return ['slow', 'sorts the rows: an index in this order would avoid the sort'];
+  if (/^USE TEMP B-TREE/.test(detail)) return ['slow', 'sorts the rows for this query'];
   return undefined;
 }
 
-export function Plan({ statement: { rows, sql } }: { readonly statement: StatementReport }) {
-  const steps = rows.map(([id, parent, , detail]): Step => {
-    return { id: textOf(id), parent: textOf(parent), detail: textOf(detail) };
+export function Plan({ database, statement }: ResultProps) {
+  const hasWhere = /\bwhere\b/i.test(statement.sql);
+  const steps = statement.rows.map(([id, parent, , cell]): Step => {
+    const detail = textOf(cell);
+    return { id: textOf(id), parent: textOf(parent), detail, hint: hintOf(detail, hasWhere) };
   });
   return (
     <section class="panel result">
-      <header>
-        <code class="sql">{sql}</code>
-      </header>
+      <ResultHeader database={database} statement={statement} />
       {steps.length === 0 ? (
         <p class="quiet">This statement has no query plan, because it reads no table.</p>
       ) : (
@@ -43,16 +54,13 @@ function Steps({ steps, parent }: { readonly steps: readonly Step[]; readonly pa
   if (here.length === 0) return null;
   return (
     <ul class="plan">
-      {here.map(({ id, detail }) => {
-        const hint = hintOf(detail);
-        return (
-          <li key={id}>
-            <code>{detail}</code>
-            {hint !== undefined && <span class={`hint ${hint[0]}`}>{hint[1]}</span>}
-            <Steps steps={steps} parent={id} />
-          </li>
-        );
-      })}
+      {here.map(({ id, detail, hint }) => (
+        <li key={id}>
+          <code>{detail}</code>
+          {hint !== undefined && <span class={`hint ${hint[0]}`}>{hint[1]}</span>}
+          <Steps steps={steps} parent={id} />
+        </li>
+      ))}
     </ul>
   );
 }

@@ -1,5 +1,5 @@
 // JSON messages between the dashboard page and a node's HTTP port. Ids and 64-bit integers are strings.
-import type { BackupReport, Role } from '../common/base/public.ts';
+import type { BackupReport, Outcome, Role } from '../common/base/public.ts';
 import type {
   ActivityEntry,
   LatencyHistogram,
@@ -152,21 +152,36 @@ export interface StatementReport {
   readonly rows: readonly (readonly Cell[])[];
   /** Why the result was truncated; missing if it is complete. */
   readonly cut?: string | undefined;
-  readonly changed: number;
+  /** Number of rows that an INSERT, UPDATE or DELETE has changed. */
+  readonly changed?: number | undefined;
+  /** What has become of a write or a COMMIT by the end of the run. */
+  readonly outcome?: Outcome | undefined;
   readonly ms: number;
 }
 
+export interface FailedStatement extends Pick<StatementReport, 'sql' | 'outcome'> {
+  /** Number of the statements after it. */
+  readonly notRun: number;
+}
+
 export interface SqlReport {
+  /** The statements that have succeeded. */
   readonly statements: readonly StatementReport[];
-  /** Why the last statement has failed. Later ones were not run. */
   readonly error?: string | undefined;
+  /** Missing if the error is not that of one statement. */
+  readonly failed?: FailedStatement | undefined;
+}
+
+export interface StopReport {
+  /** How far the run got, without its rows; missing if the node does not know the run. */
+  readonly report?: SqlReport | undefined;
 }
 
 export interface SqlQuestion {
   readonly database: string;
   readonly sql: string;
-  /** Whether to read the local replica of the node that serves the page, which works even without a leader. */
-  readonly local: boolean;
+  /** A random name for this run, with which the page can stop it and ask what it has committed. */
+  readonly id: string;
   /** Returns SQLite's plan for each statement instead of its rows. */
   readonly isPlan: boolean;
   /** True if the user pressed Run. SQL that runs because a link was opened may only read: any site can link here. */

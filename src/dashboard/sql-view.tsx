@@ -1,130 +1,103 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
-import { CallError, call } from './call.ts';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { SqlEditor } from './editor.ts';
-import { Plan } from './plan.tsx';
-import type { SqlQuestion, SqlReport, TablesReport } from './public.ts';
-import { StatementResult } from './statement-result.tsx';
-import { unkeyedList } from './unkeyed-list.ts';
-import { useCall, useTicks } from './use-call.ts';
-import { chosenDatabase, isFollowed, rememberDatabase, type ViewProps, valueIn } from './view.ts';
+import type { TablesReport } from './public.ts';
+import { RunResult } from './run-result.tsx';
+import { isInProgress, sqlRunner } from './sql-runner.ts';
+import { useCall } from './use-call.ts';
+import { chosenDatabase, isFollowed, linkTo, type ViewProps, valueIn } from './view.ts';
 
-const DRAFT_KEY = 'quorate-sql';
 /** Maximum number of databases in the drop-down list. The one chosen on the Data page is always included. */
 const OFFERED_MAX = 200;
 const DEFAULT_SQL = 'SELECT name, type FROM sqlite_schema ORDER BY name;';
 
-interface RunResult {
-  readonly report: SqlReport;
-  readonly isPlan: boolean;
+/** Each database has its own draft, so SQL moves to another database only if the user chooses that in the editor. */
+function draftKey(database: string): string {
+  return `quorate-sql:${database}`;
+}
+
+function draftOf(database: string): string {
+  return sessionStorage.getItem(draftKey(database)) ?? DEFAULT_SQL;
+}
+
+/** Makes `text` the draft of a database, and points the URL at it, so that Reload and Back return to both. */
+function keepDraft(database: string, text: string): void {
+  sessionStorage.setItem(draftKey(database), text);
+  const link = linkTo('sql', { database });
+  if (location.hash !== link) location.replace(link);
 }
 
 export function SqlView({ cluster, hash }: ViewProps) {
+  const { databases, members, canWrite } = cluster;
+  const database = chosenDatabase(hash, databases) ?? 'app';
   const container = useRef<HTMLDivElement>(null);
-  const editor = useRef<SqlEditor | undefined>(undefined);
-  const running = useRef<AbortController | undefined>(undefined);
-  const { databases, canWrite } = cluster;
-  const [database, setDatabase] = useState(chosenDatabase(hash, databases) ?? 'app');
+  const [editor, setEditor] = useState<SqlEditor>();
   const [isLocal, setLocal] = useState(false);
-  const [result, setResult] = useState<RunResult>();
-  const [startedAt, setStartedAt] = useState<number>();
-  const [isReady, setReady] = useState(false);
-  /** Whether the editor's SQL came from a link and the user has not run anything since. */
+  /** Whether the editor's SQL came from a link, and the user has neither edited nor run it. */
   const [isFromLink, setFromLink] = useState(false);
+  const [run, setRun] = useState(sqlRunner.run);
+  useEffect(() => sqlRunner.watch(setRun), []);
 
-  const run = async ({ isPlan = false, mayWrite = false }): Promise<void> => {
-    running.current?.abort();
-    const abort = new AbortController();
-    running.current = abort;
-    setFromLink(false);
-    setStartedAt(Date.now());
-    const sql = editor.current?.wanted ?? '';
-    const question: SqlQuestion = { database, sql, local: isLocal, isPlan, mayWrite };
-    const report = await call<SqlReport>('sql', question, abort.signal).catch((error: unknown) => {
-      return { statements: [], error: error instanceof CallError ? error.message : 'cancelled' };
-    });
-    if (running.current !== abort) return;
-    running.current = undefined;
-    setStartedAt(undefined);
-    setResult({ report, isPlan });
+  const start = ({ isPlan = false, mayWrite = false }): void => {
+    const asked = { database, sql: editor?.wanted ?? '', isPlan, mayWrite: mayWrite && canWrite };
+    if (sqlRunner.start(asked, isLocal)) setFromLink(false);
   };
-  const latestRun = useRef(run);
-  latestRun.current = run;
+  const choose = (name: string): void => {
+    const text = editor?.text ?? DEFAULT_SQL;
+    keepDraft(name, text === DEFAULT_SQL ? draftOf(name) : text);
+  };
+  const latest = useRef({ database, start });
+  latest.current = { database, start };
 
-  const asked = valueIn(hash, 'sql');
-  const wantsPlan = valueIn(hash, 'plan') !== undefined;
   useEffect(() => {
-    const box = container.current;
-    if (box === null) return;
-    let isOver = false;
+    let opened: SqlEditor | undefined;
     // The editor is loaded on demand, so that other views do not wait for it.
     void import('./editor.ts').then((module) => {
-      if (isOver) return;
-      editor.current = new module.SqlEditor(box, {
-        text: asked ?? sessionStorage.getItem(DRAFT_KEY) ?? DEFAULT_SQL,
-        run: () => void latestRun.current({ mayWrite: true }),
-        changed: (text) => sessionStorage.setItem(DRAFT_KEY, text),
+      if (container.current === null) return;
+      opened = new module.SqlEditor(container.current, {
+        run: () => latest.current.start({ mayWrite: true }),
+        changed: (text) => keepDraft(latest.current.database, text),
       });
-      setReady(true);
-      const isWanted = asked !== undefined && isFollowed(asked);
-      setFromLink(asked !== undefined && !isWanted);
-      if (isWanted) void latestRun.current({ isPlan: wantsPlan });
+      setEditor(opened);
     });
-    return () => {
-      isOver = true;
-      running.current?.abort();
-      editor.current?.destroy();
-      editor.current = undefined;
-    };
-  }, [asked, wantsPlan]);
+    return () => opened?.destroy();
+  }, []);
+
+  const linked = valueIn(hash, 'sql');
+  const wantsPlan = valueIn(hash, 'plan') !== undefined;
+  // This is a layout effect, so that there is no moment at which the editor has the SQL of another database.
+  useLayoutEffect(() => {
+    if (editor === undefined) return;
+    editor.text = linked ?? draftOf(database);
+    setFromLink(linked !== undefined);
+    if (linked !== undefined && isFollowed(linked)) latest.current.start({ isPlan: wantsPlan });
+  }, [editor, database, linked, wantsPlan]);
 
   const { value: schema } = useCall<TablesReport>('tables', { database });
   useEffect(() => {
-    if (!isReady || editor.current === undefined || schema === undefined) return;
+    if (editor === undefined || schema === undefined) return;
     const names = schema.tables.map((table) => [table.name, table.columns.map(({ name }) => name)]);
-    editor.current.schema = Object.fromEntries(names);
-  }, [isReady, schema]);
+    editor.schema = Object.fromEntries(names);
+  }, [editor, schema]);
 
-  const isRunning = startedAt !== undefined;
+  const isBusy = editor === undefined || isInProgress(run);
   return (
     <>
       <section class="panel console">
         <div ref={container} class="editor" />
         <div class="toolbar">
-          {isRunning ? (
-            <button type="button" class="danger" onClick={() => running.current?.abort()}>
-              Cancel
-            </button>
-          ) : (
-            <button
-              type="button"
-              class="primary"
-              onClick={() => run({ mayWrite: true })}
-              title="Ctrl+Enter"
-            >
-              Run
-            </button>
-          )}
-          <button type="button" disabled={isRunning} onClick={() => run({ isPlan: true })}>
+          <button
+            type="button"
+            class="primary"
+            disabled={isBusy}
+            onClick={() => start({ mayWrite: true })}
+            title="Ctrl+Enter"
+          >
+            Run
+          </button>
+          <button type="button" disabled={isBusy} onClick={() => start({ isPlan: true })}>
             Plan
           </button>
-          <label>
-            <span class="wide-only">Database </span>
-            <select
-              aria-label="Database"
-              value={database}
-              onChange={({ currentTarget: { value } }) => {
-                rememberDatabase(value);
-                setDatabase(value);
-              }}
-            >
-              {[...new Set([database, ...databases.slice(0, OFFERED_MAX)])].map((name) => (
-                <option key={name}>{name}</option>
-              ))}
-              {databases.length > OFFERED_MAX && (
-                <option disabled>for more databases, see the Data tab</option>
-              )}
-            </select>
-          </label>
+          <DatabaseSelect databases={databases} chosen={database} choose={choose} />
           <label title="Read this node's own data. This works without a leader, but the data may be slightly stale">
             <input
               type="checkbox"
@@ -133,44 +106,49 @@ export function SqlView({ cluster, hash }: ViewProps) {
             />{' '}
             local data
           </label>
-          <span class="quiet end">{canWrite ? 'Writes are allowed' : 'Read only'}</span>
+          <span class="quiet end">{canWrite && !isLocal ? 'Writes are allowed' : 'Read only'}</span>
         </div>
       </section>
+      {!isLocal && !members.some(({ leader }) => leader) && (
+        <p class="notice">
+          This node reaches no leader, so SQL waits for one. Choose <b>local data</b> to query the
+          node's own data, which may be stale.
+        </p>
+      )}
       {isFromLink && (
         <p class="quiet">
           This SQL came from a link and has not been run. Check it, then press Run.
         </p>
       )}
-      {isRunning && <Running since={startedAt} />}
-      {!isRunning && result !== undefined && <Results result={result} />}
+      {run !== undefined && <RunResult run={run} />}
     </>
   );
 }
 
-function Running({ since }: { readonly since: number }) {
-  useTicks(200);
-  return (
-    <p class="quiet" role="status">
-      Running for {((Date.now() - since) / 1_000).toFixed(1)} s …
-    </p>
-  );
+interface SelectProps {
+  readonly databases: readonly string[];
+  readonly chosen: string;
+  readonly choose: (name: string) => void;
 }
 
-function Results({ result: { report, isPlan } }: { readonly result: RunResult }) {
-  const Result = isPlan ? Plan : StatementResult;
+function DatabaseSelect({ databases, chosen, choose }: SelectProps) {
   return (
-    <div aria-live="polite">
-      {unkeyedList(report.statements, (statement) => (
-        <Result statement={statement} />
-      ))}
-      {report.error !== undefined && (
-        <p class="notice bad" role="alert">
-          {report.error}
-        </p>
-      )}
-      {report.error === undefined && report.statements.length === 0 && (
-        <p class="quiet">There was no statement to run.</p>
-      )}
-    </div>
+    <label>
+      <span class="wide-only">Database </span>
+      <select
+        aria-label="Database"
+        value={chosen}
+        onChange={({ currentTarget }) => choose(currentTarget.value)}
+      >
+        {[...new Set([...databases.slice(0, OFFERED_MAX), chosen])].map((name) => (
+          <option key={name} value={name}>
+            {name}
+          </option>
+        ))}
+        {databases.length > OFFERED_MAX && (
+          <option disabled>for more databases, see the Data tab</option>
+        )}
+      </select>
+    </label>
   );
 }

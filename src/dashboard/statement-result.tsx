@@ -2,32 +2,33 @@ import { useState } from 'preact/hooks';
 import { countText, durationText } from './format.ts';
 import type { StatementReport } from './public.ts';
 import { canChart, ResultChart } from './result-chart.tsx';
+import { ResultHeader, type ResultProps } from './result-header.tsx';
 import { ResultTable } from './result-table.tsx';
 
-export function StatementResult({ statement }: { readonly statement: StatementReport }) {
+export function StatementResult({ database, statement }: ResultProps) {
   const [wantsChart, setWantsChart] = useState(false);
-  const { sql, columns, rows, cut, changed, ms } = statement;
+  const { columns, cut } = statement;
   const isChart = wantsChart && canChart(statement);
-  const amount =
-    columns.length === 0 ? `${countText(changed, 'row')} changed` : countText(rows.length, 'row');
   return (
     <section class="panel result">
-      <header>
-        <code class="sql" title={sql}>
-          {sql}
-        </code>
-        <span class="quiet">
-          {amount} · {durationText(ms)}
-        </span>
+      <ResultHeader database={database} statement={statement}>
+        <span class="quiet">{summaryOf(statement)}</span>
         {canChart(statement) && (
           <button type="button" aria-pressed={isChart} onClick={() => setWantsChart(!isChart)}>
             {isChart ? 'Table' : 'Chart'}
           </button>
         )}
-      </header>
+      </ResultHeader>
       {cut !== undefined && <p class="notice">Result truncated: {cut}.</p>}
       {isChart && <ResultChart statement={statement} />}
       {!isChart && columns.length > 0 && <ResultTable statement={statement} />}
     </section>
   );
+}
+
+function summaryOf({ columns, rows, changed, outcome, ms }: StatementReport): string {
+  const time = durationText(ms);
+  if (columns.length > 0) return `${countText(rows.length, 'row')} · ${time}`;
+  if (changed === undefined || outcome !== 'committed') return time;
+  return `${countText(changed, 'row')} changed · ${time}`;
 }

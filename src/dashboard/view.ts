@@ -10,16 +10,14 @@ export interface ViewProps {
 
 const DATABASE = 'quorate-database';
 
-/** Returns the database named in the URL, else the one that was shown last, else the first one. */
+/**
+ * Returns the chosen database, on every view. The URL names it, so a view changes it only by changing the URL. A URL
+ * that names none keeps the database that was shown last, whatever happens to the list of databases.
+ */
 export function chosenDatabase(hash: string, databases: readonly string[]): string | undefined {
-  const named = valueIn(hash, 'database');
-  if (named !== undefined) rememberDatabase(named);
-  const last = sessionStorage.getItem(DATABASE);
-  return named ?? databases.find((name) => name === last) ?? databases[0];
-}
-
-export function rememberDatabase(name: string): void {
-  sessionStorage.setItem(DATABASE, name);
+  const chosen = valueIn(hash, 'database') || sessionStorage.getItem(DATABASE) || databases.at(0);
+  if (chosen !== undefined) sessionStorage.setItem(DATABASE, chosen);
+  return chosen;
 }
 
 export function linkTo(view: string, values: Readonly<Record<string, string>>): string {

@@ -93,13 +93,18 @@ export class Access {
     type: HttpRequestType,
     database: string,
   ): Promise<Rights> {
-    // Monitoring matters most during an outage, so it needs no majority.
-    const isMonitoring = REQUIRED_RIGHTS.http[type] === 'monitor';
-    const rights = await this.#rightsOf(token, (text) =>
-      isMonitoring ? this.#findForMonitoring(text) : this.#stored().find(text),
-    );
+    const rights = await this.#rightsOf(token, (text) => this.#find(text, type));
     requireRight(rights, type, database);
     return rights;
+  }
+
+  /** Looks up a stored token. Monitoring and local data matter most during an outage, so they need no majority. */
+  #find(token: string, type: HttpRequestType): Promise<StoredToken | undefined> {
+    const right = REQUIRED_RIGHTS.http[type];
+    if (right === 'monitor') return this.#findForMonitoring(token);
+    const stored = this.#stored();
+    if (right !== 'read-local') return stored.find(token);
+    return stored.findQuickly(token).catch(() => stored.find(token));
   }
 
   async #findForMonitoring(token: string): Promise<StoredToken | undefined> {

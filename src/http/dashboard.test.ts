@@ -2,9 +2,13 @@ import { request } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type Answer, TestPort } from '../../test/support/http/port.ts';
 import { longTest } from '../../test/support/long-test.ts';
+import { seedsOr } from '../../test/support/seeds.ts';
+import { randomBelow, SeededRandom } from '../common/base/index.ts';
+import type { SqlReport } from '../dashboard/public.ts';
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 const ENDLESS = 'with recursive c (n) as (select 1 union all select n + 1 from c) select';
+const CONTROL = /^(begin|savepoint|commit|rollback$)/;
 let reading: TestPort;
 let writing: TestPort;
 
@@ -24,7 +28,7 @@ const ask = (name: string, question: object, headers = {}): Promise<Answer> =>
   reading.post(`/dashboard/api/${name}`, question, { ...JSON_TYPE, ...headers });
 
 async function run(sql: string): Promise<Answer['json']> {
-  return (await ask('sql', { database: 'app', sql, local: false })).json;
+  return (await ask('sql', { database: 'app', sql })).json;
 }
 
 /** Unlike `fetch` it sends every header that it is told. */
@@ -192,6 +196,31 @@ test('a view of a missing table does not hide the columns of others', async () =
   ]);
 });
 
+/** Returns inserts of rising numbers into table `o`, among transactions, savepoints and statements that fail. */
+function randomScript(random: SeededRandom): string {
+  const pick = (texts: readonly string[]): string => texts[randomBelow(random, texts.length)];
+  const texts: string[] = [];
+  for (let n = 1; n <= 12; n++) {
+    const name = pick(['a', 'A', 'b']);
+    const isOpen = /^(begin|savepoint)/.test(texts.findLast((sql) => CONTROL.test(sql)) ?? '');
+    const insert = `insert into o (a) values (${n})`;
+    const failing = [
+      `${insert}, (${n})`,
+      `insert or rollback into o (a) values (${n}), (${n})`,
+      `insert or fail into o (a) values (${n}), (${n})`,
+      `insert into o values (${n}, -1)`,
+    ];
+    const control = isOpen
+      ? ['commit', 'rollback', `savepoint ${name}`, `savepoint ${name}`]
+      : ['begin', `savepoint ${name}`];
+    if (isOpen && texts.includes(`savepoint ${name}`))
+      control.push(`release ${name}`, `rollback to ${name}`, `rollback to ${name}`);
+    const rare = [pick(failing), `${ENDLESS} n from c`];
+    texts.push(randomBelow(random, 12) === 0 ? pick(rare) : pick([insert, pick(control)]));
+  }
+  return [...texts, pick(['commit', 'commit', 'release a', 'select 1'])].join(';\n');
+}
+
 describe('with writing enabled', () => {
   const key = { ...JSON_TYPE, authorization: 'Bearer key' };
   const post = async (question: object): Promise<Answer['json']> =>
@@ -207,6 +236,54 @@ describe('with writing enabled', () => {
     expect((await write('select a from w')).statements[0].rows).toEqual([[2]]);
   });
 
+  longTest('a write is reported as committed exactly if its row exists afterwards', async () => {
+    await write('create table o (a unique, parent references o (a) deferrable initially deferred)');
+    for (const seed of seedsOr(60)) {
+      const sql = randomScript(new SeededRandom(seed));
+      const { statements, failed }: SqlReport = await write(sql);
+      const ended = [...statements, ...(failed === undefined ? [] : [failed])];
+      const inserts = ended.filter((each) => each.sql.includes('insert'));
+      // OR FAIL keeps a part of its changes, for which the node has no other word than 'unknown'.
+      const kept = inserts.filter(
+        (each) => each.outcome === (each.sql.includes('or fail') ? 'unknown' : 'committed'),
+      );
+      const [{ rows }] = (await write('select a from o order by a; delete from o')).statements;
+      expect(
+        kept.map((each) => [Number(/\d+/.exec(each.sql))]),
+        sql,
+      ).toEqual(rows);
+    }
+  });
+
+  test('a run that is sent twice runs once, and can be asked for later', async () => {
+    const sql = 'create table once (a); insert into once values (1); select * from once';
+    await Promise.all([1, 2].map(() => post({ sql, id: 'twice', mayWrite: true })));
+    const stop = async (id: string): Promise<Answer['json']> =>
+      (await writing.post('/dashboard/api/stop-sql', { id }, key)).json;
+    expect((await stop('twice')).report.statements).toMatchObject([
+      { outcome: 'committed' },
+      { outcome: 'committed', changed: 1 },
+      { rows: [] },
+    ]);
+    expect(await stop('other')).toEqual({});
+    expect((await write('select count(*) from once')).statements[0].rows).toEqual([[1]]);
+  });
+
+  test.each([
+    ['begin', 'end it with COMMIT'],
+    ['pragma foreign_keys = off', 'not kept from one run to the next'],
+    ['select 1; create temp table gone (a)', 'not kept from one run to the next'],
+    ['select last_insert_rowid()', 'not kept from one run to the next'],
+  ])('%s is refused, since it depends on another run', async (sql, message) => {
+    expect((await write(sql)).error).toContain(message);
+  });
+
+  test('local data is never written', async () => {
+    const question = { database: 'app', sql: 'create table local (a)', mayWrite: true };
+    const { json } = await writing.post('/dashboard/api/local-sql', question, key);
+    expect(json.error).toContain('local data can only be read');
+  });
+
   test('a link and a query plan write nothing', async () => {
     await write('create table kept (a); insert into kept values (1)');
     expect((await post({ sql: 'delete from kept' })).error).toContain('press Run');
@@ -218,7 +295,7 @@ describe('with writing enabled', () => {
   });
 
   test('a token is needed, and a ticket brings it into a browser once', async () => {
-    const question = { database: 'app', sql: 'select 1', local: false };
+    const question = { database: 'app', sql: 'select 1' };
     for (const headers of [JSON_TYPE, { ...key, authorization: 'Bearer old' }]) {
       expect(await writing.post('/dashboard/api/sql', question, headers)).toMatchObject({
         status: 401,

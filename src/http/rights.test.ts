@@ -176,7 +176,7 @@ describe('a token that only reads', () => {
     const question = { sql, database: 'app', mayWrite: true };
     const { status, json } = await port.post('/dashboard/api/sql', question, headers);
     expect(status).toBe(200);
-    expect(json.error).toContain('is read-only');
+    expect(json.error).toContain('your token is read-only');
     const transfer = await port.post('/dashboard/api/transfer', { id: '1' }, headers);
     expect(transfer).toMatchObject({ status: 403, json: { code: 'FORBIDDEN' } });
   });

@@ -68,7 +68,7 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await page.locator('.bars').waitFor();
     await tab.keep('sql');
     await tab.button('Plan').click();
-    await page.getByText('reads every row').first().waitFor();
+    await page.getByText('reads row by row').first().waitFor();
     await tab.keep('plan');
   });
 

@@ -33,6 +33,11 @@ export type Right =
   | 'monitor'
   | 'read-all'
   | 'write-all'
+  /**
+   * Like `read-all`, for the node's own data. It needs no majority: as long as that data has the token, it is from before
+   * any revocation.
+   */
+  | 'read-local'
   /** No stored token is enough. */
   | 'administer';
 
@@ -92,6 +97,7 @@ export function whyForbidden(rights: Rights, right: Right, database = ''): strin
       return right === 'write' && rights.readOnly ? READ_ONLY : undefined;
     case 'monitor':
     case 'read-all':
+    case 'read-local':
     case 'write-all':
       if (rights.databases !== '*') return NOT_ALL;
       return right === 'write-all' && rights.readOnly ? READ_ONLY : undefined;

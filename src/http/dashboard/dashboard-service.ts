@@ -15,7 +15,7 @@ import {
 } from './cluster-reporter.ts';
 import type { Call } from './dashboard-call.ts';
 import { reportMigrations } from './migrations.ts';
-import { reportSql } from './sql.ts';
+import { sqlCalls } from './sql.ts';
 import { reportSizes, reportTables } from './table-reports.ts';
 import { Tickets } from './tickets.ts';
 
@@ -36,7 +36,7 @@ export function dashboardService(context: HttpContext, past: readonly PastMeasur
     tables: reportTables,
     sizes: reportSizes,
     migrations: reportMigrations,
-    sql: reportSql,
+    ...sqlCalls(),
     assign: assignRole,
     transfer: transferLeadership,
     ticket: async ({ caller }) => ({ ticket: tickets.issue(caller.token ?? '') }),

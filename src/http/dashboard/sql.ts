@@ -1,169 +1,172 @@
 import {
-  type CallOptions,
+  changesData,
+  concernsConnection,
   type Database,
-  type DatabaseConnection,
   type DatabaseRequest,
-  type RowsHandler,
   runRaw,
+  type StatementResult,
 } from '../../client/index.ts';
-import type { Value } from '../../common/base/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
 import { classify, splitStatements } from '../../common/sql/index.ts';
-import type { Cell, SqlReport, StatementReport } from '../../dashboard/public.ts';
-import { failureOf } from '../hrana/hrana-failure.ts';
+import type { SqlReport, StatementReport, StopReport } from '../../dashboard/public.ts';
 import { reading } from '../hrana/read-only.ts';
-import { withDatabase } from '../http-context.ts';
-import { cellOf, sizeOf } from './cells.ts';
+import { SqlStream, type StatementLimits } from '../hrana/stream.ts';
+import { type HttpContext, withDatabase } from '../http-context.ts';
+import type { JsonRequest } from '../json-request.ts';
 import { type Call, mayChange } from './dashboard-call.ts';
+import { Outcomes } from './outcomes.ts';
+import { ShownRows } from './shown-rows.ts';
+import { errorText, LEFT_OPEN, refusalOfWrite } from './sql-errors.ts';
+import { SqlRuns } from './sql-runs.ts';
 
-/** Maximum number of rows shown. A person reads no more, and a query can use LIMIT and OFFSET. */
-const ROWS_MAX = 1_000;
 /** Maximum length of all results together, in JSON characters. */
 const ANSWER_MAX = 4 * 1024 * 1024;
 const STATEMENTS_MAX = 100;
 const QUERY_MS = 30_000;
-/** Message for a BEGIN without COMMIT. A later request cannot continue the transaction, so it is rolled back. */
-const OPEN = 'the transaction was rolled back, because the SQL left it open: end it with COMMIT';
-
-const READ_ONLY =
-  'this dashboard is read-only, but the statement would write data or change connection state. To allow that, start the node with --http-dashboard write, and use a token that can write';
-
-const NOT_ASKED_FOR =
-  'the statement was not run, because it would write data or change connection state: press Run to execute it';
-
-/** Request type for SQL that may only read. In a batch of mode 'read', SQLite checks each statement for writes. */
-const READ = { kind: 'batch', mode: 'read' } as const;
-const WRITE = { kind: 'statement', mode: 'write' } as const;
 const NO_VALUES = { kind: 'positional', values: [], exact: true } as const;
 
-export const reportSql: Call = async (request, context, signal): Promise<SqlReport> => {
-  const canWrite = mayChange(request, context);
+/** Where the statements of a run go. */
+interface Target {
+  readonly readOnly: boolean;
+  /** True outside a transaction. */
+  readonly isAutocommit: boolean;
+  run(request: DatabaseRequest, limits: StatementLimits, isLast: boolean): Promise<StatementResult>;
+}
+
+/** Returns the calls of the SQL editor. */
+export function sqlCalls(): Readonly<Record<'sql' | 'local-sql' | 'stop-sql', Call>> {
+  const runs = new SqlRuns();
+  return {
+    sql: (request, context, signal) => {
+      const mayWrite =
+        mayChange(request, context) && request.flag('mayWrite') && !request.flag('isPlan');
+      if (!mayWrite) return read(request, context, signal, false);
+      if (!request.has('id')) return write(request, context, signal);
+      return runs.start(request.text('id'), (stop) =>
+        write(request, context, AbortSignal.any([signal, stop])),
+      );
+    },
+    'local-sql': (request, context, signal) => read(request, context, signal, true),
+    'stop-sql': async (request): Promise<StopReport> => ({
+      report: await runs.stop(request.text('id')),
+    }),
+  };
+}
+
+/** Runs each statement on a reader, this node's if it has data. In a batch of mode 'read', SQLite refuses writes. */
+function read(
+  request: JsonRequest,
+  context: HttpContext,
+  signal: AbortSignal,
+  isLocal: boolean,
+): Promise<SqlReport> {
   const texts = splitStatements(request.text('sql'));
-  const isPlan = request.flag('isPlan');
-  const mayWrite = canWrite && !isPlan && request.flag('mayWrite');
-  const refusal = canWrite ? NOT_ASKED_FOR : READ_ONLY;
-  const limits = { signal, timeoutMs: QUERY_MS };
-  // Reads are sent to a reader, this node's if it has data. That is opened read-only, and so refuses other statements.
-  const consistency = request.flag('local') ? 'local' : undefined;
-  const here: CallOptions = { ...limits, readFrom: 'any', consistency };
+  const prefix = request.flag('isPlan') ? 'EXPLAIN QUERY PLAN ' : '';
+  const refusal = refusalOfWrite(request, context, isLocal);
+  const readerOf = (database: Database): Target => ({
+    readOnly: true,
+    isAutocommit: true,
+    async run({ statements: [statement], rows }, limits) {
+      const statements = [{ ...statement, sql: prefix + statement.sql }];
+      const batch = { kind: 'batch', mode: 'read', statements, rows } as const;
+      const consistency = isLocal ? 'local' : undefined;
+      const options = { ...limits, readFrom: 'any', consistency, integers: 'bigint' } as const;
+      const [result] = await reading(() => runRaw(database, batch, options), refusal);
+      return result;
+    },
+  });
+  const run = (database: Database): Promise<SqlReport> => runAll(texts, readerOf(database), signal);
+  return withDatabase(context, request.database, run, request.caller);
+}
+
+/** Runs SQL that may write on a stream of the HTTP API, so that it passes the same guards. */
+async function write(
+  request: JsonRequest,
+  context: HttpContext,
+  signal: AbortSignal,
+): Promise<SqlReport> {
+  const texts = splitStatements(request.text('sql'));
+  if (texts.every(isPlainRead)) return await read(request, context, signal, false);
+  const { client, tenant, certificate } = request.caller;
+  const caller = { client, tenant, certificate, database: request.database };
+  const stream = new SqlStream(context, caller, false);
+  try {
+    return await runAll(texts, stream, signal);
+  } finally {
+    stream.close();
+  }
+}
+
+/** Whether SQL is safe for a reader. EXPLAIN is not: it is refused there if its SQL changes a setting. */
+function isPlainRead(sql: string): boolean {
+  const { isRead, kind } = classify(sql);
+  return isRead && kind !== 'explain' && !concernsConnection(sql);
+}
+
+/** Runs statements until one fails, and reports what has become of each. */
+async function runAll(
+  texts: readonly string[],
+  target: Target,
+  signal: AbortSignal,
+): Promise<SqlReport> {
   if (texts.length > STATEMENTS_MAX) {
     return {
       statements: [],
       error: `the dashboard runs at most ${STATEMENTS_MAX} statements at a time: use quorate shell for longer scripts`,
     };
   }
-  const run = async (database: Database): Promise<SqlReport> => {
-    if (!mayWrite || texts.every(isPlainRead)) {
-      return await runAll(texts, (sql, rows) => {
-        const asked = isPlan ? `EXPLAIN QUERY PLAN ${sql}` : sql;
-        return reading(() => runOne(database, READ, asked, rows, here), refusal);
-      });
-    }
-    const connection = await database.connection({ signal });
-    try {
-      const report = await runAll(texts, (sql, rows) =>
-        runOne(connection, WRITE, sql, rows, limits),
-      );
-      const isOpen = connection.inTransaction && report.error === undefined;
-      return isOpen ? { ...report, error: OPEN } : report;
-    } finally {
-      await connection.close();
-    }
-  };
-  return await withDatabase(context, request.database, run, request.caller);
-};
-
-/** Whether SQL is safe for a read-only connection. EXPLAIN is not: it is refused there if its SQL changes a setting. */
-function isPlainRead(sql: string): boolean {
-  const { isRead, kind } = classify(sql);
-  return isRead && kind !== 'explain';
-}
-
-type RunOne = (sql: string, rows: ShownRows) => Promise<number>;
-
-async function runAll(texts: readonly string[], run: RunOne): Promise<SqlReport> {
-  const statements: StatementReport[] = [];
+  const ran: StatementReport[] = [];
+  const outcomes = new Outcomes();
+  const outcomeAt = (at: number): StatementReport['outcome'] =>
+    hasOutcome(texts[at]) && !target.readOnly ? outcomes.at(at) : undefined;
+  const statements = (): StatementReport[] =>
+    ran.map((statement, at) => ({ ...statement, outcome: outcomeAt(at) }));
   let sizeLeft = ANSWER_MAX;
-  for (const sql of texts) {
+  for (const [at, sql] of texts.entries()) {
     const rows = new ShownRows(sizeLeft);
-    const began = performance.now();
+    const notRun = texts.length - at - 1;
     try {
-      const changed = await run(sql, rows);
-      const { columns, shown, cut } = rows;
-      statements.push({ columns, rows: shown, cut, sql, changed, ms: performance.now() - began });
+      ran.push(await runOne(target, sql, rows, signal, notRun === 0));
     } catch (error) {
-      return { statements, error: failureOf(error).message };
+      const outcome = error instanceof QuorateError ? (error.outcome ?? 'rolled-back') : 'unknown';
+      outcomes.failed(sql, outcome);
+      const failed = { sql, outcome: outcomeAt(at), notRun };
+      return { statements: statements(), error: errorText(error), failed };
     }
+    outcomes.succeeded(sql, !target.isAutocommit);
     sizeLeft -= rows.size;
   }
-  return { statements };
+  return { statements: statements(), error: outcomes.isOpen ? LEFT_OPEN : undefined };
+}
+
+function hasOutcome(sql: string): boolean {
+  return changesData(sql) || classify(sql).kind === 'commit';
 }
 
 async function runOne(
-  target: Database | DatabaseConnection,
-  way: Pick<DatabaseRequest, 'kind' | 'mode'>,
+  target: Target,
   sql: string,
   rows: ShownRows,
-  options: CallOptions,
-): Promise<number> {
+  cancel: AbortSignal,
+  isLast: boolean,
+): Promise<StatementReport> {
+  const { kind, isRead, isDml } = classify(sql);
   // Abort a read once it has more rows than are shown. A write is not aborted: it has ended when its rows arrive.
-  const enough = way.mode === 'read' || classify(sql).isRead ? rows.enough : undefined;
-  const signal = AbortSignal.any([options.signal, enough].filter((each) => each !== undefined));
+  const signal = isRead ? AbortSignal.any([cancel, rows.enough]) : cancel;
   const statements = [{ sql, parameters: NO_VALUES }];
-  const request = { ...way, statements, rows: () => rows.handler() };
+  const request = { kind: 'statement', statements, rows: () => rows.handler() } as const;
+  const began = performance.now();
+  let changed: number | undefined;
   try {
-    const [result] = await runRaw(target, request, { ...options, signal, integers: 'bigint' });
-    rows.columns = result?.columns ?? [];
+    const limits = { signal, timeoutMs: QUERY_MS };
+    // A last statement is refused if it changes a setting in vain. But nobody explains a PRAGMA for its effect.
+    const result = await target.run(request, limits, isLast && kind !== 'explain');
+    rows.columns = result.columns;
     // Only DML updates SQLite's `changes()`. After any other statement, that count is a stale value.
-    return classify(sql).isDml ? (result?.rowsAffected ?? 0) : 0;
+    if (isDml) changed = result.rowsAffected;
   } catch (error) {
-    if (enough?.aborted === true && options.signal?.aborted !== true) return 0;
-    throw error;
+    if (!signal.aborted || cancel.aborted) throw error;
   }
-}
-
-class ShownRows {
-  readonly #sizeMax: number;
-  readonly #enough = new AbortController();
-  /** Aborted when no further row will be shown. */
-  readonly enough = this.#enough.signal;
-  columns: readonly string[] = [];
-  shown: Cell[][] = [];
-  /** Why further rows are left out. */
-  cut: string | undefined;
-  #attempts = 0;
-  size = 0;
-
-  constructor(sizeMax: number) {
-    this.#sizeMax = sizeMax;
-  }
-
-  handler(): RowsHandler {
-    const attempt = ++this.#attempts;
-    this.shown = [];
-    this.size = 0;
-    return (_statement, columns, rows, taken) => {
-      // If the statement was retried, ignore rows that still arrive from an earlier attempt.
-      if (attempt === this.#attempts) {
-        this.columns = columns;
-        for (const row of rows) this.#add(row);
-      }
-      taken();
-    };
-  }
-
-  #add(row: readonly Value[]): void {
-    if (this.cut !== undefined) return;
-    const cells = row.map(cellOf);
-    const size = cells.reduce((sum: number, cell) => sum + sizeOf(cell), 2);
-    if (this.shown.length >= ROWS_MAX) {
-      this.cut = `only the first ${ROWS_MAX} rows are shown; use LIMIT and OFFSET to see others`;
-    } else if (this.size + size > this.#sizeMax) {
-      this.cut = `only the first ${this.shown.length} rows fit into the size limit of a response`;
-    } else {
-      this.shown.push(cells);
-      this.size += size;
-      return;
-    }
-    this.#enough.abort();
-  }
+  const { columns, shown, cut } = rows;
+  return { sql, columns, rows: shown, cut, changed, ms: performance.now() - began };
 }

@@ -45,7 +45,8 @@ async function* stepEntries(
   const statements = [bound(statement)];
   // Column types come only with a statement's final result. Rows that arrive earlier get theirs from `typesOf`.
   let types: readonly string[] | undefined;
-  const ended = stream.run({ kind: 'statement', statements, ...arrivals.request }, abort.signal);
+  const request = { kind: 'statement', statements, ...arrivals.request } as const;
+  const ended = stream.run(request, { signal: abort.signal });
   void ended
     .then(({ columnTypes }) => (types = columnTypes))
     .catch(() => undefined)

@@ -53,6 +53,8 @@ interface StepResult {
 
 const SKIPPED: StepResult = { end: undefined, result: 'null', error: 'null' };
 
+export type StatementLimits = Pick<CallOptions, 'signal' | 'timeoutMs'>;
+
 /** The client of a stream. */
 export interface Caller extends Consumer, Identity {
   /** The database named in the client's URL; '' = the default. */
@@ -145,7 +147,7 @@ export class SqlStream {
     };
     let result: StatementResult;
     try {
-      result = await this.run(request, text.signal, isLast);
+      result = await this.run(request, { signal: text.signal }, isLast);
     } catch (error) {
       text.check(undefined);
       throw error;
@@ -183,10 +185,10 @@ export class SqlStream {
 
   async run(
     request: DatabaseRequest,
-    signal?: AbortSignal,
+    limits: StatementLimits,
     isLast = false,
   ): Promise<StatementResult> {
-    const options = { ...INTEGERS, signal };
+    const options = { ...INTEGERS, ...limits };
     if (this.readOnly) return await reading(() => this.#read(request, options));
     const [statement] = request.statements;
     const { sql } = statement;
@@ -207,7 +209,7 @@ export class SqlStream {
         if (error instanceof QuorateError && error.code === 'SESSION_STATE') throw error;
       });
     }
-    const connection = await this.#open();
+    const connection = await this.#open(limits);
     if (this.#readsOnly && !this.#isOpen) await this.#readOnly(connection, false);
     if (!this.#isOpen && beginsReadOnly(sql)) {
       await this.#readOnly(connection, true);
@@ -286,8 +288,8 @@ export class SqlStream {
   }
 
   /** Returns the stream's connection, opening it on first use. Concurrent statements of a batch get the same one. */
-  async #open(): Promise<DatabaseConnection> {
-    this.#opening ??= this.database.connection();
+  async #open(limits: StatementLimits = {}): Promise<DatabaseConnection> {
+    this.#opening ??= this.database.connection(limits);
     try {
       this.#connection = await this.#opening;
       return this.#connection;
