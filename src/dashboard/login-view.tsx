@@ -35,9 +35,7 @@ export function LoginView({ refusal }: { readonly refusal: string }) {
         {reason}
       </p>
       <label>
-        <span>
-          Access token, from the node's <code>--http-token-file</code>
-        </span>
+        Access token
         <input
           type="password"
           autocomplete="current-password"
@@ -49,7 +47,8 @@ export function LoginView({ refusal }: { readonly refusal: string }) {
         Open
       </button>
       <p class="quiet">
-        Or open the dashboard from a terminal: <code>quorate dashboard --http-token-file FILE</code>
+        Use a token from the node's token file, or open the dashboard from a terminal:{' '}
+        <code>quorate dashboard --http-token-file FILE</code>
       </p>
     </form>
   );

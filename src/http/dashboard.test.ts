@@ -321,6 +321,12 @@ test('pages of other sites, and pages under a foreign name, are refused', async 
   expect(await raw('POST', path, { ...JSON_TYPE, host: 'evil.test' })).toBe(403);
   const renamed = { host: 'evil.test', origin: 'http://evil.test' };
   expect(await raw('POST', path, { ...JSON_TYPE, ...renamed })).toBe(403);
+  // Behind a proxy that replaces the header `Host`, the browser says whether the page is the dashboard's own.
+  const proxied = (origin: string, site: string): Promise<number> =>
+    raw('POST', '/dashboard/api/past', { ...JSON_TYPE, host: own, origin, 'sec-fetch-site': site });
+  expect(await proxied('https://127.0.0.1:8443', 'same-origin')).toBe(200);
+  expect(await proxied('https://127.0.0.1:8443', 'same-site')).toBe(403);
+  expect(await proxied('https://evil.test', 'same-origin')).toBe(403);
   // Requests that a form of another site could send.
   expect(await raw('POST', path, { host: own, 'content-type': 'text/plain' })).toBe(415);
   expect(await raw('GET', path, { host: own })).toBe(404);

@@ -44,12 +44,13 @@ export class Stage {
 
   /** `firstPort`: 0 = any that are free. */
   static async open(root: string, options: readonly string[] = [], firstPort = 0): Promise<Stage> {
-    const nodes: StageNode[] = [];
-    for (const place of [0, 1, 2]) {
-      const port = firstPort === 0 ? undefined : firstPort + place;
-      const join_ = place === 0 ? [] : ['--join', nodes[0].address];
-      nodes.push(await startNode(join(root, String(place)), [...join_, ...options], port));
-    }
+    const ports: number[] = [];
+    for (const place of [0, 1, 2])
+      ports.push(firstPort === 0 ? await freePort() : firstPort + place);
+    const peers = ['--peers', ports.map((port) => `127.0.0.1:${port}`).join()];
+    const nodes = await Promise.all(
+      ports.map((port) => startNode(join(root, String(port)), [...peers, ...options], port)),
+    );
     const stage = new Stage(nodes);
     await fill(stage.database);
     await stage.#migrate();

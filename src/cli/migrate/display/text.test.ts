@@ -5,6 +5,7 @@ import {
   type MigrationPlan,
   migrateLine,
   type NamespaceStatus,
+  problemsOf,
   type Wait,
   withTargetOptions,
 } from '../../../migrations/index.ts';
@@ -148,6 +149,17 @@ test('a stuck migration of a tenant, for which no instance waits, shows the comm
     '0004_fill failed and will not be retried automatically: why',
     '  $ quorate migrate repair 0004_fill -s a:1,b:2 -d app',
   ]);
+});
+
+test('a wait counts as a failure if the migration or its dry run has failed', () => {
+  const isFailure = (changes: Partial<NamespaceStatus['pending'][number]>): boolean | undefined => {
+    const pending = [{ ...STATUS.pending[0], name: WAIT.migration, error: '', ...changes }];
+    return problemsOf({ statuses: [{ ...STATUS, pending }], waits: [WAIT] }, TARGET)[0]?.isFailure;
+  };
+  const trial = { text: '', at: 1, ms: 1 };
+  expect(isFailure({ trial: { ...trial, outcome: 'passed' } })).toBe(false);
+  expect(isFailure({ trial: { ...trial, outcome: 'failed' } })).toBe(true);
+  expect(isFailure({ attempts: 3, error: 'why' })).toBe(true);
 });
 
 test('the status has a line for each copy: its version, when it was last heard, and what it waits for', () => {
