@@ -12,6 +12,8 @@ export type Side =
   | 'better-sqlite3'
   | 'node:sqlite'
   | 'PostgreSQL'
+  | 'pg_dump and psql'
+  | 'quorate import'
   | 'sqlite3';
 
 /* The parts of other packages that are used here. They are no dependencies, and are installed only for the bench. */

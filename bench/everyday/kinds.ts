@@ -1,4 +1,5 @@
 import { BLOBS_OUT, DUMP, FEED, NARROW_ROWS, WIDE_ROWS } from './exports.ts';
+import { FROM_POSTGRES } from './from-postgres.ts';
 import { BATCH, BLOBS_IN, INSERT_LOOP, READ_THEN_WRITE } from './imports.ts';
 import type { Kind } from './kind.ts';
 import { LOCK_WAITERS } from './locks.ts';
@@ -13,6 +14,7 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   'in/read-then-write': READ_THEN_WRITE,
   'in/batch': BATCH,
   'in/blobs': BLOBS_IN,
+  'in/postgres': FROM_POSTGRES,
   'out/rows': NARROW_ROWS,
   'out/wide': WIDE_ROWS,
   'out/blobs': BLOBS_OUT,

@@ -98,6 +98,12 @@ export class Rig {
     return new Pool({ idleTimeoutMillis: 0 }).on('error', () => undefined);
   });
 
+  /** The URL lacks the name of a database. */
+  async postgresUrl(): Promise<string> {
+    const { PGUSER, PGHOST, PGPORT } = await this.#postgres();
+    return `postgres://${PGUSER}@${PGHOST}:${PGPORT}`;
+  }
+
   async psql(sql: string, input: string): Promise<void> {
     await runTool('psql', ['-Xc', sql], await this.#postgres(), input);
   }

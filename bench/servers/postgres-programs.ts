@@ -15,7 +15,7 @@ const IS_ROOT = process.getuid?.() === 0;
 const USER = IS_ROOT ? ['--reuid=nobody', '--regid=nogroup', '--clear-groups'] : [];
 
 /** Returns the programs of the newest PostgreSQL that Debian has installed. */
-function programDirectory(): string {
+export function programDirectory(): string {
   const versions = existsSync(DEBIAN) ? readdirSync(DEBIAN) : [];
   const directory = versions
     .toSorted((a, b) => Number(b) - Number(a))

@@ -6,6 +6,7 @@ import {
 } from '../../client/index.ts';
 import type { Cluster, CopyOptions, Database } from '../../client/public.ts';
 import {
+  codeOf,
   DiskError,
   messageOf,
   PAGE_SIZE_BYTES,
@@ -27,8 +28,6 @@ import { systemTemporaryRoot } from '../storage/temporary-directory.ts';
 
 const NAME = 'copy';
 const STATUS_MS = 2_000;
-/** SQLite's page cache. A sort uses as much again before it writes to temporary files. */
-const CACHE_KIB = 64 * 1024;
 
 type Transfer = Pick<CopyOptions, 'signal' | 'progress'>;
 
@@ -44,17 +43,14 @@ export class EditableCopy {
   readonly sql: OrdinaryFile;
   readonly #file: TemporaryFile;
   /** The `contentDigest` of the database when it was copied. */
-  readonly #digest: string;
+  readonly #originalDigest: string;
 
   private constructor(file: TemporaryFile, directory: DirectoryOptions) {
     this.directory = directory.dir;
     this.#file = file;
-    this.#digest = withEngine((engine) => {
-      const pages = filePages(this.pages, (page, target) => this.#read(page, target));
-      return contentDigest(new InternalSql(engine.open(pages, { readOnly: true })));
-    });
+    this.#originalDigest = this.#digest();
     this.sql = new OrdinaryFile(engineOptions(sqliteSettings(directory)), filesOf(file), NAME);
-    this.sql.execute(`PRAGMA journal_mode = OFF; PRAGMA cache_size = -${CACHE_KIB}`);
+    this.sql.execute('PRAGMA journal_mode = OFF');
     this.sql.limitValues();
   }
 
@@ -80,14 +76,27 @@ export class EditableCopy {
 
   /** Replaces the database in one transaction. Throws DATABASE_CHANGED if it was written to since the download. */
   async replace(database: Database, options: Transfer): Promise<void> {
-    await sendRestore(databaseHandleOf(database), {
-      ...options,
-      database: database.name,
-      source: { pages: this.pages, chunks: () => this.#chunks() },
-      expectedContent: this.#digest,
-      replaces: true,
-      tables: [],
-    });
+    const replaceIf = (expectedContent: string): Promise<unknown> =>
+      sendRestore(databaseHandleOf(database), {
+        ...options,
+        database: database.name,
+        source: { pages: this.pages, chunks: () => this.#chunks() },
+        expectedContent,
+        replaces: true,
+        tables: [],
+      });
+    try {
+      await replaceIf(this.#originalDigest);
+    } catch (error) {
+      if (codeOf(error) !== 'OUTCOME_UNKNOWN') throw error;
+      // Repeating undoes no write if the database still has its old content, or exactly the new one. Otherwise nobody can tell.
+      await replaceIf(this.#originalDigest)
+        .catch((next: unknown) => {
+          if (codeOf(next) !== 'DATABASE_CHANGED') throw next;
+          return replaceIf(this.#digest());
+        })
+        .catch(() => Promise.reject(error));
+    }
   }
 
   /** Writes the copy to a plain SQLite file, and finishes that. The caller discards it after an error. */
@@ -110,6 +119,13 @@ export class EditableCopy {
     } finally {
       this.#file.close();
     }
+  }
+
+  #digest(): string {
+    return withEngine((engine) => {
+      const pages = filePages(this.pages, (page, target) => this.#read(page, target));
+      return contentDigest(new InternalSql(engine.open(pages, { readOnly: true })));
+    });
   }
 
   *#chunks(): Generator<Uint8Array> {

@@ -28,14 +28,14 @@ const TABLES = `
 const COLUMNS = `
   select attname as name, atttypid as oid, atttypmod as modifier, format_type(atttypid, atttypmod) as "sqlType",
     attnotnull as "isRequired",
-    attgenerated <> '' as "isGenerated", pg_get_expr(adbin, adrelid) as default,
-    adbin::text !~ '{(?!CONST|RELABELTYPE|COERCETODOMAIN|ARRAYEXPR|ARRAYCOERCEEXPR|CASETESTEXPR|FUNCEXPR [^{]*funcformat [12])' as "hasConstantDefault",
+    attgenerated <> '' as "isGenerated", pg_get_expr(coalesce(adbin, typdefaultbin), attrelid) as default,
+    coalesce(adbin, typdefaultbin)::text !~ '{(?!CONST|RELABELTYPE|COERCETODOMAIN|ARRAYEXPR|ARRAYCOERCEEXPR|CASETESTEXPR|FUNCEXPR [^{]*funcformat [12])' as "hasConstantDefault",
     coalesce(
       (select refobjid::regclass::text from pg_depend join pg_class as s on s.oid = refobjid
         where classid = 'pg_attrdef'::regclass and objid = d.oid and refclassid = s.tableoid and relkind = 'S' limit 1),
       pg_get_serial_sequence(attrelid::regclass::text, attname)
     ) as sequence
-  from pg_attribute left join pg_attrdef as d on adrelid = attrelid and adnum = attnum
+  from pg_attribute join pg_type as t on t.oid = atttypid left join pg_attrdef as d on adrelid = attrelid and adnum = attnum
   where attrelid = $1 and attnum > 0 and not attisdropped order by attnum`;
 
 interface TableRow {

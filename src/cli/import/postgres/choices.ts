@@ -8,6 +8,7 @@ import {
   TOOLS,
   type Tool,
 } from '../values/index.ts';
+import { KINDS } from './column-types.ts';
 import type { Findings } from './findings.ts';
 
 /** What the user has decided with --for, --time-zone, --store and --omit. */
@@ -30,8 +31,10 @@ export class Choices implements Settings {
     this.timeZone = input.parsed('time-zone', parseTimeZone);
     this.#stores = parseStores(input.list('store'));
     this.#omitted = input.list('omit') ?? [];
+    // A well-known type is no misspelling, even if no column has it.
+    const stored = [...this.#stores.keys()].filter((what) => !KINDS.has(what));
     this.#unused = new Set([
-      ...[...this.#stores.keys()].map((what) => `--store ${what}`),
+      ...stored.map((what) => `--store ${what}`),
       ...this.#omitted.map((what) => `--omit ${what}`),
     ]);
   }

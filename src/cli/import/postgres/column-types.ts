@@ -15,7 +15,7 @@ const TYPES_BY_KIND: readonly (readonly [Kind, string])[] = [
   ['time', 'time'],
   ['text', 'text varchar bpchar name citext uuid inet cidr macaddr xml enum'],
 ];
-const KINDS: ReadonlyMap<string, Kind> = new Map(
+export const KINDS: ReadonlyMap<string, Kind> = new Map(
   TYPES_BY_KIND.flatMap(([kind, types]) => types.split(' ').map((type) => [type, kind] as const)),
 );
 

@@ -4,13 +4,11 @@ import { fromClause } from './catalog.ts';
 import { type Findings, ImportRefusal } from './findings.ts';
 import { checkForeignKeys } from './foreign-keys.ts';
 import type { TablePlan, Target } from './plan.ts';
+import { buildIndex, type PostponedIndex, postponeIndexes } from './postponed-indexes.ts';
 import { RowWriter } from './row-writer.ts';
 import { SearchIndexes } from './search-indexes.ts';
 import type { Snapshot } from './snapshot.ts';
 
-/** Unique indexes stay in place, so that a violation names its row. */
-const PLAIN_INDEXES = `select name, sql from sqlite_schema join pragma_index_list(?) using (name)
-  where type = 'index' and not "unique" order by sqlite_schema.rowid`;
 const KEY_COLUMN = 'select name from pragma_table_info(?) where pk = 1';
 const IS_LOGGED = `select 1 from sqlite_schema
   where type = 'trigger' and tbl_name = ? collate nocase and name glob '${ROW_LOG}_*'`;
@@ -21,6 +19,8 @@ const RESTART_LOG = `
   delete from ${ROW_LOG} where number < last_insert_rowid()`;
 /** The number of rows of each index that ANALYZE looks at, as SQLite recommends. */
 const ANALYSIS_ROWS = 1000;
+/** SQLite's page cache, for keys in random order. A sort takes as much again. */
+const CACHE_KIB = 64 * 1024;
 
 /** Fills the tables of a copy of the database. Methods throw ImportRefusal, after which the copy must be discarded. */
 export class Filling {
@@ -31,8 +31,7 @@ export class Filling {
   readonly #notes: Findings;
   readonly #progress: RestoreProgress;
   readonly #search: SearchIndexes;
-  /** The names and definitions of the indexes that were dropped, since building them afterwards is faster. */
-  readonly #indexes: string[][] = [];
+  readonly #indexes: PostponedIndex[] = [];
 
   constructor(
     target: Target,
@@ -47,7 +46,7 @@ export class Filling {
     target.onProgress(() => progress.show());
     target.disableTriggers();
     // Foreign keys are checked at the end, so that rows and tables may refer to each other in any order.
-    target.execute('PRAGMA foreign_keys = OFF; BEGIN');
+    target.execute(`PRAGMA foreign_keys = OFF; PRAGMA cache_size = -${CACHE_KIB}; BEGIN`);
     this.#search = new SearchIndexes(target, this.#tables);
   }
 
@@ -64,9 +63,10 @@ export class Filling {
     for (const plan of this.plans) await this.#carrySequences(snapshot, plan);
     for (const [at, plan] of this.plans.entries()) {
       const { name, source, columns } = plan;
-      const hasTriggers = this.#search.hasTriggers(name);
-      this.#dropIndexes(name);
-      const writer = new RowWriter(target, plan, hasTriggers);
+      const { triggered } = this.#search;
+      // A trigger may look up other rows for each new one, which without an index takes quadratic time.
+      if (triggered.size === 0) this.#indexes.push(...postponeIndexes(target, name));
+      const writer = new RowWriter(target, plan, triggered.has(name));
       const place = `${name} (table ${at + 1} of ${this.plans.length})`;
       this.#progress.follow(() => `${place}: ${writer.count.toLocaleString('en-US')} rows`);
       const selected = columns.map((each) =>
@@ -80,14 +80,21 @@ export class Filling {
     }
   }
 
-  /** Builds the indexes, checks the foreign keys, and commits. */
+  /** Builds the indexes, checks the foreign keys, and collects statistics. */
   finish(): void {
     const target = this.#target;
-    for (const [name, definition] of this.#indexes) {
-      this.#begin(`building the index ${name}`);
-      target.execute(definition);
+    target.execute('COMMIT');
+    // The journal stays small, since an index changes few of the pages that exist.
+    target.execute('PRAGMA journal_mode = MEMORY');
+    for (const index of this.#indexes) {
+      this.#begin(`building the index ${index.name}`);
+      buildIndex(target, index);
     }
-    this.#search.rebuildOthers((name) => this.#begin(`building the full-text index ${name}`));
+    target.execute('PRAGMA journal_mode = OFF');
+    for (const name of this.#search.rebuilt) {
+      this.#begin(`building the full-text index ${name}`);
+      this.#search.rebuild(name);
+    }
     this.#begin('checking foreign keys');
     checkForeignKeys(target, this.#tables);
     const logged = this.#tables.filter((table) => target.rows(IS_LOGGED, table).length > 0);
@@ -97,21 +104,11 @@ export class Filling {
     this.#begin('analyzing');
     target.execute(`PRAGMA analysis_limit = ${ANALYSIS_ROWS}`);
     for (const table of this.#tables) target.execute(`ANALYZE main.${quoteIdentifier(table)}`);
-    target.execute('COMMIT');
   }
 
   #begin(phase: string): void {
     this.#progress.phase = phase;
     this.#progress.show();
-  }
-
-  #dropIndexes(table: string): void {
-    // A trigger may look up other rows for each new one, which without an index takes quadratic time.
-    if (this.#search.hasAnyTriggers) return;
-    for (const index of this.#target.texts(PLAIN_INDEXES, table)) {
-      this.#target.execute(`drop index ${quoteIdentifier(index[0])}`);
-      this.#indexes.push(index);
-    }
   }
 
   /** Sets the table's AUTOINCREMENT counter. SQLite raises it if a row has a higher key. */

@@ -11,9 +11,9 @@ const TABLES = `select name from pragma_table_list where schema = 'main' and typ
   and name not glob 'sqlite_*' and name not glob '__quorate*' and name not glob '_quorate_change_*' order by name`;
 const COLUMNS = 'select name, type, hidden <> 0 from pragma_table_xinfo(?)';
 const PARENTS = 'select distinct "table" from pragma_foreign_key_list(?)';
-/** The triggers with which a migration keeps two columns, or a table and its next version, in step. */
+/** The triggers with which a migration keeps an old and a new column in step. */
 const IS_MIGRATING = `select 1 from sqlite_schema where type = 'trigger' and tbl_name = ? collate nocase
-  and (name glob '__quorate_online*' or name glob '_quorate_change_*')`;
+  and name glob '_quorate_change_*'`;
 
 export interface ColumnPlan {
   readonly source: Column;

@@ -6,21 +6,14 @@ import {
   sizeText,
   type Value,
 } from '../../../common/base/index.ts';
-import {
-  foldCase,
-  formatLiteral,
-  quoteIdentifier,
-  ROWID_NAMES,
-} from '../../../common/sql/index.ts';
+import { formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
 import { isKept, ValueRefusal } from '../values/index.ts';
 import { ImportRefusal } from './findings.ts';
 import type { TablePlan, Target } from './plan.ts';
+import { rowidOf, rowText, SHOWN_LENGTH } from './row-names.ts';
 import type { TextRow } from './snapshot.ts';
 
-const SHOWN_LENGTH = 60;
 const NO_VALUES: readonly Value[] = [];
-const IS_WITHOUT_ROWID = "select 1 from pragma_table_list(?) where schema = 'main' and wr";
-const COLUMNS = 'select name from pragma_table_xinfo(?)';
 /** The errors of SQLite that a row can cause. A function of an index or a CHECK fails with the last one. */
 const ROW_ERRORS = /^SQLITE_(?:CONSTRAINT|MISMATCH|TOOBIG|ERROR)/;
 
@@ -115,18 +108,6 @@ export class RowWriter {
     ];
     return new ImportRefusal(`${place.join(', ')}: ${reason}`);
   }
-}
-
-/** Returns a name by which a table's rowid can be read; undefined = it has none. */
-export function rowidOf(target: Target, table: string): string | undefined {
-  if (target.rows(IS_WITHOUT_ROWID, table).length > 0) return undefined;
-  const columns = target.texts(COLUMNS, table).map(([name]) => foldCase(name));
-  return ROWID_NAMES.find((name) => !columns.includes(name));
-}
-
-export function rowText(columns: readonly string[], values: readonly string[]): string {
-  const terms = columns.map((name, i) => `${name} = ${shortened(values[i], SHOWN_LENGTH)}`);
-  return `row with ${terms.join(' and ')}`;
 }
 
 function shown(value: Value): string {

@@ -1,0 +1,120 @@
+import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { createConnection, createServer, type Socket } from 'node:net';
+import { afterAll, beforeAll, onTestFinished } from 'vitest';
+import type { Database, QuorateNode } from '../../../dist/index.js';
+import { withResolvers } from '../../../src/common/base/index.ts';
+import { freePort } from '../../support/processes/processes.ts';
+import { answerOf, startInProcess, stopAll } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
+import { POSTGRES_PROGRAMS, postgresProblem, startPostgres } from '../postgres.ts';
+
+/** A database of PostgreSQL, and one of Quorate with the same name. */
+export interface Pair {
+  readonly name: string;
+  readonly url: string;
+  readonly db: Database;
+  psql(sql: string): string;
+  /** Returns the rows of a query in Quorate as arrays. */
+  values(sql: string): Promise<unknown[][]>;
+  /** Runs `quorate import --for sql` in this process. */
+  run(...flags: string[]): Promise<{ code: number; said: string }>;
+}
+
+export interface Stage {
+  readonly node: QuorateNode;
+  readonly postgresDirectory: string;
+  /** Creates both databases with these scripts. */
+  pair(source: string, target: string): Promise<Pair>;
+}
+
+/** Starts PostgreSQL and a node for the tests of the calling file. */
+export function useStage(): Stage {
+  const [postgresDirectory, data] = [directoryForFile('postgres'), directoryForFile('import')];
+  let postgres: Awaited<ReturnType<typeof startPostgres>> | undefined;
+  let node: QuorateNode;
+  let count = 0;
+  beforeAll(async () => {
+    if (postgresProblem !== undefined) return;
+    [postgres, node] = await Promise.all([startPostgres(postgresDirectory), startInProcess(data)]);
+  });
+  afterAll(async () => void (await Promise.all([postgres?.stop(), stopAll()])));
+  const psql = (database: string, input: string): string =>
+    execFileSync(
+      `${POSTGRES_PROGRAMS}/psql`,
+      ['-XAtq', '-v', 'ON_ERROR_STOP=1', `${postgres?.url}/${database}`],
+      { input, stdio: 'pipe', encoding: 'utf8', env: { PGCLIENTENCODING: 'UTF8' } },
+    ).trim();
+  return {
+    postgresDirectory,
+    get node() {
+      return node;
+    },
+    async pair(source, target) {
+      const name = `d${++count}`;
+      const [url, db] = [`${postgres?.url}/${name}`, node.database(name)];
+      psql('postgres', `create database ${name};\n\\c ${name}\n${source}`);
+      if (target !== '') await db.executeMultiple(target);
+      return {
+        name,
+        url,
+        db,
+        psql: (sql) => psql(name, sql),
+        values: async (sql) => (await db.query(sql)).map((row) => Object.values(row)),
+        run: (...flags) =>
+          answerOf(['import', '-s', node.address, name, url, '--for', 'sql', ...flags]),
+      };
+    },
+  };
+}
+
+export interface Gate {
+  readonly address: string;
+  /** Resolves when the marker has passed in either direction. From then on, that connection's answers are held back. */
+  readonly reached: Promise<void>;
+  open(): void;
+  /** Breaks that connection. */
+  cut(): void;
+}
+
+/** Forwards a port until the test ends, and stops the first connection that carries `marker`. */
+export async function gateTo(target: string, marker: string): Promise<Gate> {
+  const host = '127.0.0.1';
+  const reached = withResolvers<void>();
+  const sockets = new Set<Socket>();
+  let held: { readonly inner: Socket; readonly outer: Socket } | undefined;
+  const server = createServer({ noDelay: true }, (outer) => {
+    const inner = createConnection({ host, port: Number(target.split(':')[1]), noDelay: true });
+    for (const [from, to] of [
+      [outer, inner],
+      [inner, outer],
+    ]) {
+      sockets.add(from);
+      let tail = '';
+      from.on('data', (bytes: Buffer) => {
+        to.write(bytes);
+        if (held !== undefined) return;
+        tail = tail.slice(-marker.length) + bytes.toString('latin1');
+        if (!tail.includes(marker)) return;
+        held = { inner: inner.pause(), outer };
+        reached.resolve();
+      });
+      from.on('error', () => to.destroy()).on('end', () => to.end());
+    }
+  });
+  const port = await freePort();
+  await once(server.listen(port, host), 'listening');
+  onTestFinished(() => {
+    server.close();
+    for (const socket of sockets) socket.destroy();
+  });
+  return {
+    address: `${host}:${port}`,
+    reached: reached.promise,
+    open: () => void held?.inner.resume(),
+    cut: () => {
+      held?.inner.destroy();
+      held?.outer.destroy();
+    },
+  };
+}
