@@ -18,6 +18,7 @@ import {
   INSTALLING,
   installPackages,
   ORM_PACKAGES,
+  TOOLS_ON_POSTGRES,
 } from '../support/processes/packages.ts';
 import { freePort, runCommand } from '../support/processes/processes.ts';
 import { Program } from '../support/processes/program.ts';
@@ -31,15 +32,11 @@ import { postgresProblem, startPostgres } from './postgres.ts';
 
 const PACKAGES = [
   ...ORM_PACKAGES,
+  ...TOOLS_ON_POSTGRES,
   '@mikro-orm/core@7.2.5',
   '@mikro-orm/postgresql@7.2.5',
   '@mikro-orm/sql@7.2.5',
-  '@prisma/adapter-pg@7.10.1',
   'cls-hooked@4.2.2',
-  'drizzle-orm@0.45.4',
-  'knex@3.3.0',
-  'kysely@0.29.10',
-  'pg@8.23.1',
 ];
 
 const UNCHANGED = { balances: [100, 100], notes: [] };

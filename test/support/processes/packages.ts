@@ -17,6 +17,15 @@ export const ORM_PACKAGES = [
   '@prisma/client@7.10.1',
 ];
 
+/** With `ORM_PACKAGES`, these let an application use each of the six tools on PostgreSQL too. */
+export const TOOLS_ON_POSTGRES = [
+  '@prisma/adapter-pg@7.10.1',
+  'drizzle-orm@0.45.4',
+  'knex@3.3.0',
+  'kysely@0.29.10',
+  'pg@8.23.1',
+];
+
 /** Keeps `prisma generate` from contacting Prisma's servers. It does not run this binary. */
 export const PRISMA_OFFLINE = {
   PRISMA_SCHEMA_ENGINE_BINARY: process.execPath,
