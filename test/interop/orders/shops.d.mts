@@ -2,12 +2,6 @@ import type { Database } from '../../../src/client/index.ts';
 
 export interface Shop {
   order(hooks: { meanwhile?(): unknown; afterCommit?(): unknown }): Promise<unknown>;
-  /** `mode` is that of Drizzle's column. */
-  addedBetween(
-    from: Date,
-    to: Date,
-    mode?: string,
-  ): Promise<readonly { id: number; added: Date | string | number }[]>;
   close(): Promise<void>;
 }
 

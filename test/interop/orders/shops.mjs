@@ -1,7 +1,6 @@
 // An order through each ORM, with the manual's options: read a price, insert a sale, insert two lines with its id, and
 // update its total. `meanwhile` is awaited before the commit, and `afterCommit` in the ORM's hook, if it has one.
-// `addedBetween` finds the rows of the table `item` by a date.
-import { between, eq, sql } from 'drizzle-orm';
+import { eq, sql } from 'drizzle-orm';
 import { integer, sqliteTable, text } from 'drizzle-orm/sqlite-core';
 import createKnex from 'knex';
 import { Kysely } from 'kysely';
@@ -36,14 +35,7 @@ export const SHOPS = {
           await meanwhile?.();
         }, transaction)
         .then(afterCommit);
-    const addedBetween = (from, to, mode) => {
-      const item = sqliteTable('item', { id: key(), added: integer({ mode }) });
-      return db
-        .select()
-        .from(item)
-        .where(between(item.added, from, to));
-    };
-    return { order, addedBetween, close: async () => db.$client.close() };
+    return { order, close: async () => db.$client.close() };
   },
 
   async knex(options) {
@@ -60,8 +52,7 @@ export const SHOPS = {
           await meanwhile?.();
         })
         .then(afterCommit);
-    const addedBetween = (from, to) => db('item').whereBetween('added', [from, to]);
-    return { order, addedBetween, close: () => db.destroy() };
+    return { order, close: () => db.destroy() };
   },
 
   async kysely(options) {
@@ -89,13 +80,7 @@ export const SHOPS = {
           await meanwhile?.();
         })
         .then(afterCommit);
-    const addedBetween = (from, to) =>
-      db
-        .selectFrom('item')
-        .selectAll()
-        .where((eb) => eb.between('added', from, to))
-        .execute();
-    return { order, addedBetween, close: () => db.destroy() };
+    return { order, close: () => db.destroy() };
   },
 
   async prisma(options, load) {
@@ -115,12 +100,11 @@ export const SHOPS = {
           await meanwhile?.();
         })
         .then(afterCommit);
-    const addedBetween = (gte, lte) => db.item.findMany({ where: { added: { gte, lte } } });
-    return { order, addedBetween, close: () => db.$disconnect() };
+    return { order, close: () => db.$disconnect() };
   },
 
   async sequelize({ database, transaction: { mode } }, load) {
-    const { Sequelize, DATE, INTEGER, Op } = load('sequelize');
+    const { Sequelize, INTEGER } = load('sequelize');
     const db = watchTransactions(
       new Sequelize({
         dialect: 'sqlite',
@@ -143,22 +127,17 @@ export const SHOPS = {
         await sale.update({ total: 2 * price }, { transaction });
         await meanwhile?.();
       });
-    const addedBetween = (from, to) =>
-      db
-        .define('item', { added: DATE })
-        .findAll({ where: { added: { [Op.between]: [from, to] } } });
-    return { order, addedBetween, close: () => db.close() };
+    return { order, close: () => db.close() };
   },
 
   async typeorm(options, load) {
-    const { Between, DataSource, EntitySchema } = load('typeorm');
+    const { DataSource, EntitySchema } = load('typeorm');
     const number = { type: Number };
     const id = { ...number, primary: true, generated: true };
     const entities = Object.entries({
       article: { id, price: number },
       sale: { id, total: number, created: { type: Date, createDate: true } },
       line: { id, sale: number, price: number },
-      item: { id, added: { type: Date } },
     }).map(([name, columns]) => new EntitySchema({ name, columns }));
     const driver = typeormDriver(options);
     const db = isolateTransactions(
@@ -177,7 +156,6 @@ export const SHOPS = {
         await manager.update('sale', sale.id, { total: 2 * price });
         await meanwhile?.();
       });
-    const addedBetween = (from, to) => db.manager.findBy('item', { added: Between(from, to) });
-    return { order, addedBetween, close: () => db.destroy() };
+    return { order, close: () => db.destroy() };
   },
 };
