@@ -1,4 +1,4 @@
-/* What the module `drop-in` builds on. Each tool's own entry point is in its folder. */
+/* What the modules `drop-in` and `cli` build on. Each tool's own entry point is in its folder. */
 export {
   AdapterDatabase,
   checkWrites,
@@ -9,6 +9,7 @@ export {
   hasUnversionedMarkers,
   isStreamable,
   MARKER_TABLE,
+  Marker,
   mayWrite,
   ObjectsLostError,
   RECORD_BYTES_MAX,

@@ -1,6 +1,5 @@
-import { isError, messageOf, printable, QuorateError } from '../../common/base/index.ts';
+import { messageOf, printable, QuorateError } from '../../common/base/index.ts';
 import type { FoundStatement } from '../../common/sql/index.ts';
-import { fileFailure } from '../terminal/output.ts';
 
 /** Error codes which mean that the shell's connection has ended, or that its node is no longer the leader. */
 const GONE: ReadonlySet<string> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN']);
@@ -43,12 +42,6 @@ export function withPosition(error: unknown): unknown {
 export function lineRange(items: readonly { readonly line: number }[]): string {
   const [first, last] = [items[0]?.line, items.at(-1)?.line];
   return first === last ? `line ${first}` : `lines ${first} to ${last}`;
-}
-
-/** Returns FILE_FAILED if the operating system has refused to read the file; undefined for other errors. */
-export function unreadable(path: string, error: unknown): QuorateError | undefined {
-  const isRefused = isError(error) && 'syscall' in error;
-  return isRefused ? fileFailure(`${path} cannot be read`, error) : undefined;
 }
 
 export function isConnectionGone(error: unknown): boolean {

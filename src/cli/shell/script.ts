@@ -1,7 +1,7 @@
 import { QuorateError } from '../../common/base/index.ts';
 import { type FoundStatement, StatementReader } from '../../common/sql/index.ts';
+import { decodedText, UndecodableFile } from '../loading/encoding.ts';
 import { BackupConnection } from './backup-connection.ts';
-import { decodedText, UndecodableFile } from './input/encoding.ts';
 import { linesOf } from './input/lines.ts';
 import { D1Export } from './load/d1-export.ts';
 import { type Located, locate } from './load/failed-statement.ts';

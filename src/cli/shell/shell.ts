@@ -6,6 +6,7 @@ import { type CommandInput, DEFAULT_ADDRESS, UsageError } from '../../settings/i
 import { type Command, groupedOptions } from '../command.ts';
 import { connectionOrLocal, TOKEN_CONNECTION_OPTIONS } from '../connection-options.ts';
 import { hintAtMissingDatabase, whyNoLeader } from '../database-hints.ts';
+import { encodingOf } from '../loading/encoding.ts';
 import { TABLE_MODES } from '../tables/table-options.ts';
 import { INTERRUPTED_CODE, interruptible } from '../terminal/interrupt.ts';
 import { writeData } from '../terminal/output.ts';
@@ -13,7 +14,6 @@ import { withTlsOptions } from '../terminal/suggested-commands.ts';
 import { BackupConnection } from './backup-connection.ts';
 import { BACKUP_OPTIONS } from './backup-options.ts';
 import { runCommand } from './commands/commands.ts';
-import { encodingOf } from './input/encoding.ts';
 import { groupArguments } from './input/words.ts';
 import { BYTE_ORDER_MARK, Output, shellMode } from './output/output.ts';
 import { Script, TYPED } from './script.ts';

@@ -1,7 +1,7 @@
+import { eastAsianWidth } from 'get-east-asian-width';
+
 const ASCII = /^[\x20-\x7e]*$/;
-const WIDE =
-  /^[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}\u3000-\u303e\uff01-\uff60\uffe0-\uffe6\p{Emoji_Presentation}]/u;
-const EMOJI_VARIANT = /\ufe0f/;
+const EMOJI = /^\p{Emoji_Presentation}|\ufe0f/u;
 const INVISIBLE = /^[\p{Mark}\p{Format}\u200b-\u200d]+$/u;
 
 /** Created on first use, because creating it takes 10 ms or more and most commands never need it. */
@@ -9,7 +9,7 @@ let segmenter: Intl.Segmenter | undefined;
 
 function graphemeWidth(grapheme: string): number {
   if (INVISIBLE.test(grapheme)) return 0;
-  return WIDE.test(grapheme) || EMOJI_VARIANT.test(grapheme) ? 2 : 1;
+  return EMOJI.test(grapheme) ? 2 : eastAsianWidth(grapheme.codePointAt(0) ?? 0);
 }
 
 /** Returns the number of columns that a text without control characters takes on a terminal. */

@@ -1,6 +1,6 @@
 import { fstatSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
-import { messageOf, printableLines, QuorateError } from '../../common/base/index.ts';
+import { isError, messageOf, printableLines, QuorateError } from '../../common/base/index.ts';
 import type { CommandInput } from '../../settings/index.ts';
 
 const STANDARD_OUTPUT = 1;
@@ -42,4 +42,10 @@ export function writeAll(file: number, name: string, text: string): void {
 
 export function fileFailure(what: string, cause: unknown): QuorateError {
   return new QuorateError('FILE_FAILED', `${what}: ${messageOf(cause)}`, { cause });
+}
+
+/** Returns FILE_FAILED if the operating system has refused to read the file; undefined for other errors. */
+export function unreadable(path: string, error: unknown): QuorateError | undefined {
+  const isRefused = isError(error) && 'syscall' in error;
+  return isRefused ? fileFailure(`${path} cannot be read`, error) : undefined;
 }

@@ -110,7 +110,7 @@ export async function runPlain(
     );
   }
   if (run.kind === 'statement') return [await runStatement(plain, first)];
-  if (run.kind !== 'script') return runBatch({ ...plain, inTransaction: true });
+  if (run.kind !== 'script') return runBatch({ ...plain, inTransaction: true }, inTransaction);
   await connection.expect('result', execSql(first.sql), call, true).catch((error: unknown) => {
     // Report a failed script's outcome as unknown: the server does not say how many of its statements took effect.
     throw error instanceof QuorateError ? withOutcome(error, 'unknown', false) : error;
@@ -118,7 +118,8 @@ export async function runPlain(
   return [];
 }
 
-async function runBatch(plain: PlainRun): Promise<StatementResult[]> {
+/** `isNested` = a transaction is open already, so a savepoint makes the batch atomic. */
+async function runBatch(plain: PlainRun, isNested: boolean): Promise<StatementResult[]> {
   const { mode = 'write', statements } = plain.run;
   // dqlite has no read-only mode, so refuse writes here. A read batch may be retried, which would repeat the write.
   if (mode === 'read') {
@@ -128,17 +129,22 @@ async function runBatch(plain: PlainRun): Promise<StatementResult[]> {
   const control = (sql: string): Promise<StatementResult> =>
     runStatement(plain, { sql, parameters: { kind: 'positional', values: [] } });
   const results: StatementResult[] = [];
-  await control(mode === 'write' ? 'begin immediate' : 'begin');
+  const undo = async (): Promise<void> => {
+    if (isNested) await control('rollback to quorate_batch');
+    await control(isNested ? 'release quorate_batch' : 'rollback');
+  };
+  const begin = mode === 'write' ? 'begin immediate' : 'begin';
+  await control(isNested ? 'savepoint quorate_batch' : begin);
   for (const [i, statement] of statements.entries()) {
     try {
       results.push(await runStatement(plain, statement, i));
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
-      await control('rollback').catch(() => plain.connection.destroy());
+      await undo().catch(() => plain.connection.destroy());
       throw atStatement(withOutcome(error, 'rolled-back'), i);
     }
   }
-  await control('commit');
+  await control(isNested ? 'release quorate_batch' : 'commit');
   return results;
 }
 

@@ -1,12 +1,12 @@
 import { createReadStream } from 'node:fs';
 import { nearest } from '../../../common/base/index.ts';
 import { UsageError } from '../../../settings/index.ts';
+import { encodingOf } from '../../loading/encoding.ts';
 import { formatTable } from '../../tables/format-table.ts';
 import { wrapTable, wrapText } from '../../terminal/line-wrapping.ts';
-import { encodingOf } from '../input/encoding.ts';
+import { unreadable } from '../../terminal/output.ts';
 import { wordsOf } from '../input/words.ts';
 import { Script } from '../script.ts';
-import { unreadable } from '../script-errors.ts';
 import type { ShellSession } from '../shell-session.ts';
 import { DUMP_COMMAND } from './dump.ts';
 import { IMPORT_COMMAND } from './import.ts';

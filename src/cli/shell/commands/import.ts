@@ -3,18 +3,18 @@ import type { DatabaseConnection } from '../../../client/index.ts';
 import { printable, QuorateError } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import { UsageError } from '../../../settings/index.ts';
+import { decodedText, encodingOf, UndecodableFile } from '../../loading/encoding.ts';
+import {
+  describeKey,
+  isForeignKeyViolation,
+  withMissingReferences,
+} from '../../loading/missing-references.ts';
+import { unreadable } from '../../terminal/output.ts';
 import { headerOf, layoutFor, type TableColumn } from '../csv/columns.ts';
 import { CsvReader, type CsvRow } from '../csv/csv-reader.ts';
 import { danglingRow } from '../csv/dangling-row.ts';
 import { type CellRules, RowWriter } from '../csv/row-writer.ts';
 import { declaredSeparator, hasBlanks, separatorOf } from '../csv/separator.ts';
-import { decodedText, encodingOf, UndecodableFile } from '../input/encoding.ts';
-import {
-  describeKey,
-  isForeignKeyViolation,
-  withMissingReferences,
-} from '../load/missing-references.ts';
-import { unreadable } from '../script-errors.ts';
 import type { ShellSession } from '../shell-session.ts';
 import type { ShellCommands } from './shell-command.ts';
 

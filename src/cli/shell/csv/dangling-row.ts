@@ -1,7 +1,7 @@
 import type { DatabaseConnection } from '../../../client/index.ts';
 import type { Value } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
-import { type ViolatedForeignKey, violatedForeignKeys } from '../load/missing-references.ts';
+import { type ViolatedForeignKey, violatedForeignKeys } from '../../loading/missing-references.ts';
 import type { Layout } from './columns.ts';
 import type { CsvRow } from './csv-reader.ts';
 

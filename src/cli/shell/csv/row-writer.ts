@@ -1,8 +1,8 @@
 import type { DatabaseConnection } from '../../../client/index.ts';
 import { isInt64, QuorateError, type Value } from '../../../common/base/index.ts';
 import { foldCase, formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
-import { isForeignKeyViolation } from '../load/missing-references.ts';
-import { attempt, explainRefusal } from '../load/refused-write.ts';
+import { isForeignKeyViolation } from '../../loading/missing-references.ts';
+import { attempt, explainRefusal } from '../../loading/refused-write.ts';
 import { lineRange } from '../script-errors.ts';
 import type { Layout, TableColumn } from './columns.ts';
 import type { CsvRow } from './csv-reader.ts';

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import { decodedText } from './encoding.ts';
+import { decodedText } from '../../loading/encoding.ts';
 import { linesOf, onOneLine } from './lines.ts';
 import { groupArguments, wordsOf } from './words.ts';
 

@@ -1,5 +1,5 @@
 import { isBlank, tokens } from '../../../common/sql/index.ts';
-import { UndecodableFile } from './encoding.ts';
+import { UndecodableFile } from '../../loading/encoding.ts';
 
 /** Lines that arrived together, without their line endings. */
 export interface LineGroup {

@@ -1,7 +1,7 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import { classify, type FoundStatement, insertValues } from '../../../common/sql/index.ts';
+import { explainRefusal, isRefusedValue, type Write } from '../../loading/refused-write.ts';
 import type { ShellSession } from '../shell-session.ts';
-import { explainRefusal, isRefusedValue, type Write } from './refused-write.ts';
 
 /** An error, and its position in a script, such as `line 12, column 5`. */
 export interface Located {

@@ -7,12 +7,12 @@ import {
   nameIn,
   ROW_LOG,
 } from '../../../common/sql/index.ts';
+import { isForeignKeyViolation, withMissingReferences } from '../../loading/missing-references.ts';
 import { causeOf } from '../script-errors.ts';
 import type { ShellSession } from '../shell-session.ts';
 import { KeptCounters } from './kept-counters.ts';
 import { LibsqlShadows } from './libsql-shadows.ts';
 import { furthestApplied, MIGRATION_TABLES } from './migration-tables.ts';
-import { isForeignKeyViolation, withMissingReferences } from './missing-references.ts';
 import { StatementQueue, type StatementRunner } from './statement-queue.ts';
 import { COUNTING_TABLE, systemStatements } from './system-tables.ts';
 import { VirtualTables } from './virtual-tables.ts';

@@ -39,6 +39,8 @@ export type Work =
       readonly action: 'batch';
       readonly statements: StatementBatch;
       readonly mode: 'write' | 'read' | 'deferred';
+      /** True if the batch is part of an import, and so restarts the time limit of the open transaction. */
+      readonly imports?: boolean | undefined;
     }
   /**
    * A request about schema migrations (`migration-rules`), as JSON. The answer is one row with one JSON text. 'dry-run'

@@ -1,13 +1,13 @@
-import { fileKind } from '../../../backups/index.ts';
+import { fileKind } from '../../backups/index.ts';
 import {
   BOM_BYTES_MAX,
   ChunkDecoder,
   InvalidText,
   QuorateError,
   shellCommand,
-} from '../../../common/base/index.ts';
-import { PG_DUMP_ADVICE } from '../../../common/sql/index.ts';
-import { UsageError } from '../../../settings/index.ts';
+} from '../../common/base/index.ts';
+import { PG_DUMP_ADVICE } from '../../common/sql/index.ts';
+import { UsageError } from '../../settings/index.ts';
 
 const LINE_FEED = 0x0a;
 const SHOWN_LENGTH = 60;

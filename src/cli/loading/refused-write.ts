@@ -1,5 +1,5 @@
-import type { DatabaseConnection } from '../../../client/index.ts';
-import { QuorateError } from '../../../common/base/index.ts';
+import type { DatabaseConnection } from '../../client/index.ts';
+import { QuorateError } from '../../common/base/index.ts';
 import { describeKey, isForeignKeyViolation, violatedForeignKeys } from './missing-references.ts';
 
 /*
