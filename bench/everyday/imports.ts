@@ -1,6 +1,8 @@
-import { type Driver, libsqlDriver, type SyncDatabase, syncDriver } from './drivers.ts';
+import { writeFileSync } from 'node:fs';
+import { type Driver, libsqlDriver, ownDriver, type SyncDatabase, syncDriver } from './drivers.ts';
 import { creation, type Input, insertion, PHOTOS, rowsOf, type Table, TICKETS } from './inputs.ts';
 import type { Kind, Work } from './kind.ts';
+import { outputOf } from './rig.ts';
 
 /** Each call creates a table and fills it. The answer is that table's content. */
 function filling(driver: Driver, table: Table, fill: (name: string) => unknown): Work {
@@ -66,6 +68,25 @@ export const BATCH: Kind = {
       const statements = rows.map((args) => ({ sql, args }));
       return client.batch(statements, 'write');
     });
+  },
+};
+
+export const CSV_FILE: Kind = {
+  title: '`.import` of N rows of CSV',
+  sizes: [10_000, 100_000],
+  peers: { 'quorate shell': 'sqlite3' },
+  async prepare(rig, side, size) {
+    const [file, path] = [rig.newPath(), rig.newPath()];
+    const lines = rowsOf(TICKETS, size).map((row) => `${row.join()}\n`);
+    writeFileSync(file, lines.join(''));
+    const through = (driver: Driver, shell: readonly string[]): Work =>
+      filling(driver, TICKETS, (name) =>
+        outputOf([...shell, `.import --csv --skip 0 "${file}" ${name}`]),
+      );
+    if (side === 'sqlite3')
+      return through(syncDriver(await rig.sync('better-sqlite3', path)), [side, path]);
+    const [database, { address }] = [await rig.connect(), await rig.server()];
+    return through(ownDriver(database), [...rig.command, 'shell', '-s', address, database.name]);
   },
 };
 

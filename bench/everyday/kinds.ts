@@ -1,6 +1,6 @@
 import { BLOBS_OUT, DUMP, FEED, NARROW_ROWS, WIDE_ROWS } from './exports.ts';
 import { FROM_POSTGRES } from './from-postgres.ts';
-import { BATCH, BLOBS_IN, INSERT_LOOP, READ_THEN_WRITE } from './imports.ts';
+import { BATCH, BLOBS_IN, CSV_FILE, INSERT_LOOP, READ_THEN_WRITE } from './imports.ts';
 import type { Kind } from './kind.ts';
 import { LOCK_WAITERS } from './locks.ts';
 import { NEW_TENANT, REPLAYED_TENANT, TEST_DATABASE, TEST_FILE } from './new-databases.ts';
@@ -13,6 +13,7 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   'in/loop': INSERT_LOOP,
   'in/read-then-write': READ_THEN_WRITE,
   'in/batch': BATCH,
+  'in/csv': CSV_FILE,
   'in/blobs': BLOBS_IN,
   'in/postgres': FROM_POSTGRES,
   'out/rows': NARROW_ROWS,

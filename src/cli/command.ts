@@ -42,7 +42,10 @@ export interface Command {
 }
 
 /** Splits arguments by the command's options. Throws UsageError for unknown or incomplete ones. */
-export function parseCommand(command: Command, args: readonly string[]): CommandInput {
+export function parseCommand(
+  command: Pick<Command, 'options'>,
+  args: readonly string[],
+): CommandInput {
   const options = parseConfig(command.options);
   try {
     const { values, positionals } = parseArgs({ args: [...args], options, allowPositionals: true });

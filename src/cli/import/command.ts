@@ -1,6 +1,7 @@
 import { type CommandInput, UsageError } from '../../settings/index.ts';
 import { type Command, groupedOptions } from '../command.ts';
 import { CONNECTION_OPTIONS } from '../connection-options.ts';
+import { FILE_OPTIONS } from './files/options.ts';
 
 const POSTGRES_URL = /^postgres(?:ql)?:\/\//;
 /** Another kind of URL, or libpq's `host=… password=…`. No message may repeat these. */
@@ -23,26 +24,36 @@ const POSTGRES_OPTIONS = {
   '--print-schema': 'print a first migration for the tables of PostgreSQL, and import nothing',
 };
 
+const TABLE_OPTIONS = {
+  '--table TABLE': 'the table that gets the rows; it is created if it does not exist',
+  ...FILE_OPTIONS,
+};
+
 export const importCommand: Command = {
   name: 'import',
-  summary: 'import the data of a PostgreSQL database',
+  summary: 'import the data of a PostgreSQL database, or a CSV or JSON file',
   usage:
     'quorate import [-s HOST:PORT,…] DATABASE postgres://… --for TOOL\n' +
-    'quorate import postgres://… --for TOOL --print-schema',
+    'quorate import postgres://… --for TOOL --print-schema\n' +
+    'quorate import [-s HOST:PORT,…] DATABASE FILE --table TABLE',
   description:
     'Copies one snapshot of a PostgreSQL database into the tables that your migrations have created, and verifies ' +
     'every row. It imports everything or nothing, and refuses to finish if the target is written to meanwhile. If ' +
     'the types leave a choice, it asks for an option. Afterwards, it lists what it has not copied.\n\n' +
     'What the URL leaves out comes from PGHOST, PGUSER, PGPASSWORD and the like, and from ~/.pgpass. For TLS, add ' +
-    '?sslmode=verify-full to the URL.',
+    '?sslmode=verify-full to the URL.\n\n' +
+    'A FILE has CSV, JSON Lines or a JSON array, and may be compressed with gzip; - is standard input. Its rows are ' +
+    'added to the table in one transaction, which blocks other writers unless you pass --batch.',
   ...groupedOptions([
     { heading: 'options', options: { ...CONNECTION_OPTIONS, ...VALUE_OPTIONS } },
     { heading: 'from PostgreSQL', options: POSTGRES_OPTIONS },
+    { heading: 'from a file', options: TABLE_OPTIONS },
   ]),
   examples: [
     'quorate import -s 127.0.0.1:9001 app postgres://app@db/app --for prisma',
     'quorate import app "$DATABASE_URL" --for drizzle --store timestamp=ms',
     'quorate import "$DATABASE_URL" --for kysely --print-schema',
+    'quorate import app orders.csv --table orders --batch 20000',
   ],
   run: runImport,
 };
@@ -54,11 +65,13 @@ async function runImport(input: CommandInput): Promise<number> {
   if (others.some((word) => CONNECTION_STRING.test(word)))
     throw new UsageError('the URL must be the last argument, after the name of the database');
   if (POSTGRES_URL.test(source)) {
+    input.refuse(TABLE_OPTIONS, 'with a file');
     const { importFromPostgres } = await import('./postgres/run.ts');
     return await importFromPostgres(input, source);
   }
   if (CONNECTION_STRING.test(source))
     throw new UsageError('the address of PostgreSQL must be a URL that begins with postgres://');
   input.refuse(POSTGRES_OPTIONS, 'with a URL that begins with postgres://');
-  throw new UsageError('specify the database, and the source to import');
+  const { importFromFile } = await import('./files/run.ts');
+  return await importFromFile(input);
 }

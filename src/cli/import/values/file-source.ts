@@ -13,7 +13,7 @@ function declaredKind(declaredType: string): Kind {
   if (/^bool/i.test(declaredType)) return 'boolean';
   if (/^(?:blob|bytea)$/i.test(declaredType)) return 'bytes';
   if (/^jsonb?$/i.test(declaredType)) return 'json';
-  if (/^(?:dec|num)/i.test(declaredType)) return 'decimal';
+  if (/^(?:dec|num|money)/i.test(declaredType)) return 'decimal';
   // POINT and INTERVAL have integer affinity too.
   if (/int(?:eger|\d*)\b/i.test(declaredType) && !/point/i.test(declaredType)) return 'integer';
   const affinity = affinityOf(declaredType);

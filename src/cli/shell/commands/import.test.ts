@@ -1,16 +1,14 @@
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import {
   type Printed,
   type ShellWorld,
   startShellWorld,
 } from '../../../../test/support/cli/shell-world.ts';
-import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
 import { longTest } from '../../../../test/support/long-test.ts';
 import { directoryForFile } from '../../../../test/support/temporary-directory.ts';
-import { CsvReader } from '../csv/csv-reader.ts';
 
 const directory = directoryForFile('import');
 const path = join(directory, 'a file.csv');
@@ -60,7 +58,10 @@ longTest.each<[string, string | Uint8Array]>([
   ['empty rows at the end', `${ROWS},,\n,,\n\n`],
   ['empty cells behind the last column', ROWS.replaceAll(/(price|1\.5|,2)\n/g, '$1,,\n')],
   ['another case and blanks in the header', ROWS.replace('id,name', 'ID, Name ')],
-  ['no header', ROWS.slice(ROWS.indexOf('\n') + 1)],
+  ['gzip', gzipSync(ROWS)],
+  ['punctuation in the header', ROWS.replace('id,name,price', 'I.D.,"Name:",Price ($)')],
+  ['a title that names a column', `Price\n${ROWS}`],
+  ['a title with another separator', `Prices, May\n${ROWS.replaceAll(/,(?! )/g, ';')}`],
   ['blanks behind the separators', ROWS.replaceAll(/,(?! )/g, ', ')],
   ['blanks but before quotes', ROWS.replaceAll(/,(?![ "])/g, ', ')],
   ['another order', 'price,id,name\n1.5,1,Zoë\n2,2,"a, ""b""\nc"\n'],
@@ -77,28 +78,34 @@ longTest.each<[string, string | Uint8Array, RegExp]>([
   [
     'a name that no column has',
     'id,name,cost\n1,a,2\n',
-    /line 1 looks like a header, but cost cannot be matched/,
+    /line 1 is not a header of this table, because "cost" cannot be matched/,
   ],
-  ['a header in another language', 'Nr,Bezeichnung,Preis\n1,a,2\n', /line 1 looks like a header/],
+  ['a header in another language', 'Nr,Bezeichnung,Preis\n1,a,2\n', /line 1 is not a header/],
+  ['a file without a header', '1,a,2\n', /line 1 is not a header.*--separator.*--skip 1.*--skip 0/],
+  ['a wrong header below a title', 'May\nid;name;cost\n1;a;2\n', /line 2 .*"cost".*--skip 2/],
+  [
+    'a row that was appended in UTF-16',
+    Buffer.concat([Buffer.from('name\r\na\r\n'), Buffer.from('b\r\n', 'utf16le')]),
+    /line 3 has NUL characters.*UTF-16/,
+  ],
+  ['an incomplete gzip file', gzipSync(ROWS).subarray(0, -4), /damaged or incomplete gzip file/],
+  ['a workbook', 'PK\x03\x04', /compressed with zip.*> unpacked\.txt.*save its sheet as CSV/],
+  ['a word as a number', 'id,name,price\n1,a,n/a\n', /line 2, column price: "n\/a" .*--null/],
   ['a cell too many', 'id,name,price\n1,a,b,2\n', /line 2 has 4 cells, but only 3 are expected/],
   [
     'a decimal comma',
     'id;name;price\n1;a;"1.234,5"\n',
-    /line 2: "1\.234,5" in column price .*--decimal-comma/,
+    /line 2, column price: "1\.234,5" .*--decimal-comma/,
   ],
-  [
-    'separators of thousands',
-    'id,name,price\n1,a,"1,234.5"\n',
-    /line 2: "1,234\.5" in column price/,
-  ],
-  ['a typographic minus', 'id,name,price\n1,a,\u22122.5\n', /line 2: "\u22122\.5" in column price/],
-  ['a debt in brackets', 'id,name,price\n1,a,(2.5)\n', /line 2: "\(2\.5\)" in column price/],
-  ['wide digits', 'id,name,price\n1,a,\uff12\uff0e\uff15\n', /is not a number in SQL's format/],
-  ['a currency', 'id,name,price\n1,a,$2.5\n', /line 2: "\$2\.5" in column price .*TEXT/],
+  ['separators of thousands', 'id,name,price\n1,a,"1,234.5"\n', /line 2, column price: "1,234\.5"/],
+  ['a typographic minus', 'id,name,price\n1,a,\u22122.5\n', /line 2, column price: "\u22122\.5"/],
+  ['a debt in brackets', 'id,name,price\n1,a,(2.5)\n', /line 2, column price: "\(2\.5\)"/],
+  ['wide digits', 'id,name,price\n1,a,\uff12\uff0e\uff15\n', /is not a number/],
+  ['a currency', 'id,name,price\n1,a,$2.5\n', /line 2, column price: "\$2\.5" .*item\.price=text/],
   [
     'an id that is too long',
     'id,name,price\n12345678901234567890,a,1\n',
-    /line 2: the value 12.*rounded/,
+    /line 2, column id: "12.*64 bits/,
   ],
   ['a quote without end', 'id,name,price\n1,"a,2\n3,b,4\n', /a cell begins with a quote/],
   ['a key that is there', 'id,name,price\n1,a,2\n1,b,4\n', /line 3: UNIQUE constraint failed/],
@@ -122,11 +129,9 @@ test('refused files can be read with the option that the message names', async (
 
 longTest.each<[string, string, string]>([
   ['INTEGER', '9223372036854775807', 'integer|9223372036854775807'],
-  ['INTEGER', '9007199254740993.0', ''],
+  ['INTEGER', '9007199254740993.0', 'integer|9007199254740993'],
   ['DECIMAL(20,9)', '1234567890.123456789', ''],
   ['DECIMAL(20,9)', '1234567890.50000000000', 'real|1234567890.5'],
-  // As programs print the float 0.1.
-  ['NUMERIC', '0.1000000000000000055511151231257827', 'real|0.1'],
   ['REAL', '1234567890.123456789', 'real|1234567890.1234567'],
   ['TEXT', '12345678901234567890', 'text|12345678901234567890'],
   ['', '12345678901234567890', 'text|12345678901234567890'],
@@ -135,13 +140,13 @@ longTest.each<[string, string, string]>([
   const script = `create table t(a ${type});\n.import "${path}" t\nselect typeof(a), a from t;`;
   const { text, error } = await world.run(`i${++databases}`, script);
   expect(text.trim()).toBe(stored);
-  expect(/has more digits than SQLite can store/.test(error)).toBe(stored === '');
+  expect(/has more digits than a double holds/.test(error)).toBe(stored === '');
 });
 
 test('a long string in a numeric column is read in one pass', async () => {
   const texts = [`1${' '.repeat(300_000)}x`, `${'1'.repeat(300_000)}x`];
   writeFileSync(path, `a\n${texts.join('\n')}\n`);
-  const script = `create table t(a integer);\n.import "${path}" t\nselect a from t;`;
+  const script = `create table t(a integer);\n.import --store t.a=text "${path}" t\nselect a from t;`;
   const wanted = { text: `${texts.join('\n')}\n`, error: '' };
   expect(await world.run(`i${++databases}`, script)).toEqual(wanted);
 });
@@ -215,30 +220,6 @@ longTest.each<[string, string, RegExp]>([
   expect(await world.run(`i${databases}`, script)).toEqual({ text, error: '' });
 });
 
-test('quotes have the same meaning however the file is split into chunks', () => {
-  const rows = 'a\tb\n1\t"Shaft" in Africa\n2\t"Tis\n';
-  const cells = 'a\tb\n1\t"x ""y"" z"\n2\t""\n';
-  const read = (text: string, length: number): (readonly string[])[] => {
-    const reader = new CsvReader('\t');
-    const found = [];
-    for (let at = 0; at < text.length; at += length)
-      found.push(...reader.add(text.slice(at, at + length)));
-    return [...found, ...reader.end()].map((row) => row.cells);
-  };
-  for (let length = 1; length < rows.length; length++) {
-    expect(read(rows, length)).toEqual([
-      ['a', 'b'],
-      ['1', '"Shaft" in Africa'],
-      ['2', '"Tis'],
-    ]);
-    expect(read(cells, length)).toEqual([
-      ['a', 'b'],
-      ['1', 'x "y" z'],
-      ['2', ''],
-    ]);
-  }
-});
-
 longTest.each<[string, string, string]>([
   ['BOOLEAN', 'TRUE,false,t,F,Yes,no,on,off,1,0', '1,0,1,0,1,0,1,0,1,0'],
   ['INTEGER', 'TRUE,False, true ,1,0', '1,0,1,1,0'],
@@ -247,21 +228,66 @@ longTest.each<[string, string, string]>([
   ['TEXT', 'TRUE,no', "'TRUE','no'"],
   ['BOOLEAN', 'WAHR', ''],
   ['INTEGER', 'yes', ''],
-  ['INT', 'f', ''],
+  ['INT', 'f,t', '0,1'],
 ])('in a column of the type %s, %s is stored as %s', async (type, cells, stored) => {
   writeFileSync(path, `a\n${cells.replaceAll(',', '\n')}\n`);
   const script = `create table t(a ${type});\n.import "${path}" t\nselect group_concat(quote(a)) from t;`;
   const { text, error } = await world.run(`i${++databases}`, script);
   expect(text.trim()).toBe(stored);
-  expect(/line 2: .*which SQL treats as false/.test(error)).toBe(stored === '');
+  expect(/line 2, column a: .* is not/.test(error)).toBe(stored === '');
 });
 
-test('strings in numeric columns are stored and reported', async () => {
-  const { text } = await load('id,name,price\n1,a,n/a\n2,b,\n3,c,1\n');
-  expect(text).toBe('1|a|n/a\n2|b|\n3|c|1.0\n2\n');
-  expect(notes).toEqual([
-    `${path}: 2 cells in numeric columns are not numbers, and were stored as strings (first in line 2: "n/a"). To store such a value as NULL, import with --null TEXT`,
-  ]);
+test('an empty cell is NULL, except in a TEXT column', async () => {
+  writeFileSync(path, 'a,b,c,d,e\nx,,,,\n,"","","",""\n');
+  const script = `create table t(a text, b integer, c datetime, d, e blob);\n.import "${path}" t\n.mode quote\nselect * from t;`;
+  const text = "'x',NULL,NULL,NULL,NULL\n'',NULL,NULL,'',NULL\n";
+  expect(await world.run(`i${++databases}`, script)).toEqual({ text, error: '' });
+});
+
+test("a row of empty cells is skipped, and with --null '' it is a row of NULLs", async () => {
+  writeFileSync(path, 'a,b\n1,x\n,\n\n2,\n');
+  const run = (options: string): Promise<Printed> =>
+    world.run(`i${++databases}`, `.import ${options} "${path}" t\n.mode quote\nselect * from t;`);
+  expect((await run('')).text).toBe("'1','x'\n'2',''\n");
+  expect(notes).toEqual([`${path}: skipped 2 empty rows. To keep rows of NULLs, pass --null ''`]);
+  expect((await run("--null ''")).text).toBe("'1','x'\nNULL,NULL\n'2',NULL\n");
+});
+
+test('the text for NULL may begin with a dash, and an option may have only one', async () => {
+  const { text } = await load('id,name,price\n1,a,-999\n', '-csv -v --null -999');
+  expect(text).toBe('1 rows\n1|a|\n0\n');
+});
+
+test("PostgreSQL's blobs and times are converted, or refused with advice that works", async () => {
+  writeFileSync(path, 'b,at,made\n\\x00ff,2026-07-01 14:00:00.0009+02,2026-07-01 14:00:00+02\n');
+  const run = (options: string): Promise<Printed> =>
+    world.run(
+      `i${++databases}`,
+      `create table t(b blob, at integer, made datetime);\n.import ${options} "${path}" t\n.mode quote\nselect * from t;`,
+    );
+  expect((await run('')).error).toMatch(/line 2, column at: .*--store t\.at=ms/);
+  expect((await run('--store t.at=ms')).error).toMatch(/line 2, column made: .*--for/);
+  expect((await run('--store t.when=ms')).error).toMatch(/^USAGE: --store t\.when names neither/);
+  const text = "x'00ff',1782907200000,'2026-07-01T12:00:00.000+00:00'\n";
+  expect(await run('--store t.at=ms --for prisma')).toEqual({ text, error: '' });
+  expect(notes).toEqual([`${path}: 1 value of column at cut to whole milliseconds`]);
+});
+
+test('a file that two separators fit is refused, and --csv means commas', async () => {
+  writeFileSync(path, '/,text/html;charset=utf-8\n/a.css,text/css;charset=utf-8\n');
+  const run = (before: string, options: string): Promise<Printed> =>
+    world.run(`i${++databases}`, `${before}\n.import ${options} "${path}" t\nselect * from t;`);
+  const table = 'create table t(path text, type text);';
+  for (const before of [table, ''])
+    expect((await run(before, '--skip 0')).error).toContain('the separator may be "," or ";"');
+  const text = '/|text/html;charset=utf-8\n/a.css|text/css;charset=utf-8\n';
+  expect(await run(table, '--skip 0 --csv')).toEqual({ text, error: '' });
+});
+
+test.each(['Prices', 'Prices, May'])('the title %j does not name a new table', async (title) => {
+  const content = `${title}\nid;name;price\n1;a;2\n`;
+  expect((await load(content, '', '')).error).toMatch(/is a title above the header.*--skip 1/);
+  expect((await load(content, '--skip 1', '')).text).toBe('1|a|2\n1\n');
 });
 
 test('a table with generated columns can be loaded from its own export', async () => {
@@ -270,12 +296,12 @@ test('a table with generated columns can be loaded from its own export', async (
   const insert = "insert into a(n, note) values (4, 'x'), (5, 'y');";
   for (const headers of ['on', 'off']) {
     const written = `.mode csv\n.headers ${headers}\n.once "${path}"\nselect * from a;`;
-    const script = `create table a${table}; create table b${table}; ${insert}\n${written}\n.import "${path}" b\n.mode list\n.headers off\nselect * from b;`;
+    const script = `create table a${table}; create table b${table}; ${insert}\n${written}\n.import ${headers === 'on' ? '' : '--skip 0'} "${path}" b\n.mode list\n.headers off\nselect * from b;`;
     const wanted = { text: '1|4|8|no 1|x\n2|5|10|no 2|y\n', error: '' };
     expect(await world.run(`i${++databases}`, script)).toEqual(wanted);
     // Other programs leave out generated columns.
     writeFileSync(path, '3,6,z\n');
-    const more = `.import "${path}" b\n.mode list\nselect * from b where id = 3;`;
+    const more = `.import --skip 0 "${path}" b\n.mode list\nselect * from b where id = 3;`;
     expect(await world.run(`i${databases}`, more)).toEqual({ text: '3|6|12|no 3|z\n', error: '' });
   }
 });
@@ -292,7 +318,7 @@ test('a separator of several characters, which results may have, is refused', as
 
 longTest.each(['\t', ';', '|'])('%j between quotes is no separator', async (sign) => {
   writeFileSync(path, `"lamp${sign} blue",5\n"chair${sign} red",7\n`);
-  const script = `create table t(a text, b);\n.import "${path}" t\n.mode csv\nselect * from t;`;
+  const script = `create table t(a text, b);\n.import --skip 0 "${path}" t\n.mode csv\nselect * from t;`;
   const text = `a,b\nlamp${sign} blue,5\nchair${sign} red,7\n`;
   expect(await world.run(`i${++databases}`, script)).toEqual({ text, error: '' });
 });
@@ -303,24 +329,26 @@ test('--skip 0 reads a row with the names of the columns as data', async () => {
   expect(await world.run(`i${++databases}`, script)).toEqual({ text: 'a|b\nb|a\n', error: '' });
 });
 
-test("in a one-column file, a later row that equals the column's name is data, not a header", async () => {
+test("in a one-column file, a later row that equals the column's name is not taken for a header", async () => {
   writeFileSync(path, 'apple\nword\nzebra\n');
-  const script = `create table t(word);\n.import "${path}" t\nselect * from t;`;
+  const script = `create table t(word);\n.import --skip 0 "${path}" t\nselect * from t;`;
+  const refused = await world.run(`i${++databases}`, script.replace('--skip 0', ''));
+  expect(refused.error).toContain('line 1 is not a header');
   const wanted = { text: 'apple\nword\nzebra\n', error: '' };
   expect(await world.run(`i${++databases}`, script)).toEqual(wanted);
 });
 
 test('the only row of a file may lack its line break', async () => {
   writeFileSync(path, '1;x');
-  const script = `create table t(a, b);\n.import "${path}" t\nselect * from t;`;
+  const script = `create table t(a, b);\n.import --skip 0 "${path}" t\nselect * from t;`;
   expect(await world.run(`i${++databases}`, script)).toEqual({ text: '1|x\n', error: '' });
 });
 
 test('a column of blobs can be loaded from its own export', async () => {
-  const script = `create table t(a blob); insert into t values(x'00ff'), (x''), ('x''0'), ('text');
+  const script = `create table t(a blob); insert into t values(x'00ff'), (x'');
 .mode csv\n.once "${path}"\nselect * from t;
 delete from t;\n.import "${path}" t\n.mode list\nselect quote(a) from t;`;
-  const wanted = { text: "X'00FF'\nX''\n'x''0'\n'text'\n", error: '' };
+  const wanted = { text: "X'00FF'\nX''\n", error: '' };
   expect(await world.run(`i${++databases}`, script)).toEqual(wanted);
 });
 
@@ -333,21 +361,18 @@ delete from t;\n.import "${path}" t\n.mode quote\nselect * from t;`;
   expect(await world.run(`i${++databases}`, script)).toEqual({ text, error: '' });
 });
 
-test('a point that may separate thousands is reported', async () => {
+test('a point that may separate thousands is refused in an integer column', async () => {
   const table = 'create table item(id integer primary key, name text, price integer);';
-  const content = 'id;name;price\n1;a;1.234\n2;b;7\n3;c;0.125\n';
-  expect((await load(content, '', table)).text).toBe('1|a|1.234\n2|b|7\n3|c|0.125\n0\n');
-  expect(notes).toEqual([expect.stringMatching(/line 2 has 1\.234 .*--decimal-comma$/)]);
+  const content = 'id;name;price\n1;a;1.000\n2;b;7.0\n';
+  expect((await load(content, '', table)).error).toMatch(/line 2, column price: .*--decimal-comma/);
+  expect((await load(content, '--store item.price=real', table)).text).toBe('1|a|1\n2|b|7\n0\n');
   const meant = await load('id;name;price\n1;a;1.234\n2;b;7\n', '--decimal-comma', table);
   expect(meant.text).toBe('1|a|1234\n2|b|7\n0\n');
-  expect(notes).toHaveLength(1);
 });
 
 test('missing cells become NULL and are reported', async () => {
   expect(await load('id,name,price\n1,a\n2\n')).toEqual({ text: '1|a|\n2||\n0\n', error: '' });
-  expect(notes).toEqual([
-    `${path}: 2 rows have fewer cells than the header; the missing values were stored as NULL`,
-  ]);
+  expect(notes).toEqual([`${path}: stored NULL for the missing cells at the end of 2 rows`]);
 });
 
 test('with --null an empty cell is NULL, and a quoted empty string is not', async () => {
@@ -398,7 +423,9 @@ longTest.each<[string, string, string]>([
     const script = `create table t(a ${type});\n.import "${path}" t\nselect a from t;`;
     const found = await world.run(`i${++databases}`, script);
     expect(found.text).toBe(stored && `${stored}\n`);
-    expect(/line 2: .* would become the number .* TEXT/.test(found.error)).toBe(stored === '');
+    expect(/line 2, column a: .* would become the number .* TEXT/.test(found.error)).toBe(
+      stored === '',
+    );
   },
 );
 
@@ -409,7 +436,7 @@ test('a separator at the end of some rows, which may be part of a value, is repo
   const wanted = { text: 'Hello\nWorld\nGood, bye,\n', error: '' };
   expect(await world.run(`i${++databases}`, script)).toEqual(wanted);
   expect(notes).toEqual([
-    `${path}: 1 rows end with an extra separator, which was ignored (first in line 2). If the separator is part of a value, enclose that value in quotes`,
+    `${path}: ignored an extra separator at the end of 1 row (first in line 2). If it is part of a value, enclose that value in quotes`,
   ]);
   // Spreadsheets write the same empty columns in all rows.
   writeFileSync(path, 'name,\nHello,\nWorld,\n');
@@ -430,17 +457,7 @@ test('a missing table is created with the columns of the header', async () => {
     'CREATE TABLE "item"("id" TEXT, "name" TEXT, "price" TEXT, "name_2" TEXT, "column5" TEXT);\n',
   );
   const titled = await load('Prices,,\nid,name,price\n1,a,2\n', '', '.mode list');
-  expect(titled.error).toMatch(/line 1 has 1 cells, but later lines have 3\. .*--skip 1/);
-});
-
-test.skipIf(!hasSqlite3)('stores the same values as the sqlite3 program', async () => {
-  const content = 'a,b,c\n1,,x\n"",07,"1e3"\n 5 ,"q""q", z\n';
-  writeFileSync(path, content);
-  const look = 'select quote(a), quote(b), quote(c) from t;';
-  const script = `.import --csv "${path}" t\n${look}\ncreate table u(a integer, b, c real);\n`;
-  const into = `.import --csv --skip 1 "${path}" u\n${look.replace('from t', 'from u')}`;
-  const wanted = execFileSync('sqlite3', [':memory:'], { input: script + into, encoding: 'utf8' });
-  expect(await world.run('same', script + into)).toEqual({ text: wanted, error: '' });
+  expect(titled.error).toMatch(/line 1 has 1 cell, but later lines have 3\. .*--skip 1/);
 });
 
 test('either all rows of a transaction are stored, or none', async () => {
@@ -464,7 +481,7 @@ test('the encoding can be given with the file, and applies only to that file', a
 
 longTest.each([
   ["x'0000803f'", 'dimensions are different: 1 != 2'],
-  ['', "must start with '['"],
+  ['""', "must start with '['"],
 ])('an error names the column of the wrong vector %j', async (cell, message) => {
   const table = `create table item(id, near F32_BLOB(2), other BLOB);
     create index item_near on item(libsql_vector_idx(near));`;
@@ -478,11 +495,7 @@ create table item(id integer primary key, name unique on conflict fail, maker re
   owner integer references kind deferrable initially deferred, code unique on conflict rollback);`;
 
 longTest.each<[string, string, string]>([
-  [
-    'a word as id',
-    'x,n,1,1,1,c',
-    'line 702: datatype mismatch: the column id is an INTEGER PRIMARY KEY',
-  ],
+  ['a word as id', 'x,n,1,1,1,c', 'line 702, column id: "x" is not a number'],
   [
     'a missing parent',
     '9999,n,1,2,1,c',
@@ -494,7 +507,7 @@ longTest.each<[string, string, string]>([
     'line 702: FOREIGN KEY constraint failed: the column owner refers to a row that does not exist in kind',
   ],
   ['ON CONFLICT FAIL', '9999,n699,1,1,1,c', 'line 702: UNIQUE constraint failed: item.name'],
-  ['ON CONFLICT ROLLBACK', '9999,n,1,1,1,c699', 'to 703: UNIQUE constraint failed: item.code'],
+  ['ON CONFLICT ROLLBACK', '9999,n,1,1,1,c699', 'line 702: UNIQUE constraint failed: item.code'],
   [
     'a cell too many',
     '9999,n,1,1,1,c,,more',

@@ -2,13 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { parse } from 'csv-parse/sync';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type ShellWorld, startShellWorld } from '../../../../test/support/cli/shell-world.ts';
 import { hasSqlite3 } from '../../../../test/support/engine-pair.ts';
 import { directoryForFile } from '../../../../test/support/temporary-directory.ts';
 import { sqlValue } from '../../../common/sql/index.ts';
-import { CsvReader } from '../csv/csv-reader.ts';
 
 const directory = directoryForFile('output');
 const path = join(directory, 'out');
@@ -200,8 +200,7 @@ test('no cell is a formula, whichever separator the spreadsheet splits at', asyn
       `.separator '${written}'\n.once --spreadsheet ${path}\nVALUES ${values};`,
     );
     const file = readFileSync(path, 'utf8');
-    const reader = new CsvReader(written);
-    const cells = [...reader.add(file), ...reader.end()].flatMap((row) => row.cells);
+    const cells = parse(file, { delimiter: written, bom: true }).flat();
     expect(cells.slice(2).map((cell) => cell.replaceAll("'", ''))).toEqual(rows.flat());
     // With another separator, most quotes are in the middle of a cell, where they protect nothing.
     const others = [',', ';', '\t'].filter((other) => other !== written);

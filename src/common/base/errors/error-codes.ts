@@ -487,12 +487,12 @@ export type KnownErrorCode =
   // The file to restore is not a SQLite database, is truncated or is in use. If the message names a command, run that
   // command on the file first.
   | 'NOT_A_DATABASE'
-  // `.import` cannot match the CSV columns to the table, or a row does not fit. The message names the line and the
-  // [option](docs/reference/shell.md#csv-files) that resolves it.
+  // An import cannot match the columns of a CSV or JSON file to the table, or a row does not fit. The message names the line and the
+  // [option](docs/operate/import-files.md) that resolves it.
   | 'CSV_HEADER'
   // @see CSV_HEADER
   | 'CSV_ROW'
-  // A script or CSV file is compressed, is a database file, or is not UTF-8. See
+  // A script or an imported file is malformed, is compressed, is a database file, or is not UTF-8. See
   // [encodings](docs/reference/shell.md#encodings).
   | 'TEXT_UNREADABLE'
   //

@@ -2,8 +2,7 @@ import type { DatabaseConnection } from '../../../client/index.ts';
 import type { Value } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import { type ViolatedForeignKey, violatedForeignKeys } from '../../loading/missing-references.ts';
-import type { Layout } from './columns.ts';
-import type { CsvRow } from './csv-reader.ts';
+import type { Insert } from './inserts.ts';
 
 export interface DanglingRow {
   readonly line: number;
@@ -17,8 +16,7 @@ export interface DanglingRow {
 export async function danglingRow(
   connection: DatabaseConnection,
   table: string,
-  layout: Layout,
-  groups: AsyncIterable<readonly CsvRow[]>,
+  groups: AsyncIterable<readonly Insert[]>,
 ): Promise<DanglingRow | undefined> {
   const keys = [];
   for (const key of await violatedForeignKeys(connection, table)) {
@@ -27,17 +25,14 @@ export async function danglingRow(
        WHERE _rowid_ IN (SELECT rowid FROM pragma_foreign_key_check(?) WHERE fkid = ?)`,
       [table, key.id],
     );
-    const indexes = key.columns.map((name) =>
-      layout.columns.findIndex((each) => each.name === name),
-    );
-    keys.push({ key, indexes, values: new Set(stored.map((row) => comparable([...row]))) });
+    keys.push({ key, missing: new Set(stored.map((row) => comparable([...row]))) });
   }
-  const firstLine = layout.rows[0]?.line ?? 1;
-  for await (const rows of groups) {
-    for (const { cells, line, isEmpty } of rows) {
-      if (isEmpty || line < firstLine) continue;
-      const found = keys.find(({ indexes, values }) =>
-        values.has(comparable(indexes.map((i) => cells[i] ?? null))),
+  for await (const inserts of groups) {
+    for (const { line, shape, parameters } of inserts) {
+      const valueIn = (column: string): Value =>
+        parameters.values[shape.fields.findIndex(({ name }) => name === column)] ?? null;
+      const found = keys.find(({ key, missing }) =>
+        missing.has(comparable(key.columns.map(valueIn))),
       );
       if (found !== undefined) return { line, key: found.key };
     }
@@ -45,7 +40,7 @@ export async function danglingRow(
   return undefined;
 }
 
-/** Returns the same string for cells and for the values that SQLite has stored for them. */
+/** Returns the same string for the values that were sent, and for those that SQLite has stored. */
 function comparable(values: readonly Value[]): string {
-  return JSON.stringify(values.map((value) => (value === null ? null : String(value).trim())));
+  return JSON.stringify(values.map((value) => (value === null ? null : String(value))));
 }

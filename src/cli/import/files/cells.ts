@@ -1,0 +1,109 @@
+/* Adds the notations of files to the conversion in `../values`: NULL, decimal commas, and words for booleans. */
+import type { Value } from '../../../common/base/index.ts';
+import { foldCase } from '../../../common/sql/index.ts';
+import {
+  type Converter,
+  type Count,
+  converterFor,
+  type Format,
+  fileSource,
+  type Kind,
+  type OpenChoice,
+} from '../values/index.ts';
+import { parseBlobLiteral } from '../values/literals.ts';
+import { exactNumber, looksLikeNumber } from '../values/numbers.ts';
+import { refuse } from '../values/types.ts';
+import type { FileImport } from './options.ts';
+import { type Cell, EMPTY_STRING } from './rows.ts';
+
+/** Throws ValueRefusal. */
+export type CellConverter = (cell: Cell) => Value;
+
+const NUMBER_KINDS: readonly Kind[] = ['integer', 'decimal', 'float'];
+const NUMBER_WORDS: ReadonlyMap<string, number> = new Map([
+  ['true', 1],
+  ['false', 0],
+  ['t', 1],
+  ['f', 0],
+  ['inf', Number.POSITIVE_INFINITY],
+  ['-inf', Number.NEGATIVE_INFINITY],
+  ['infinity', Number.POSITIVE_INFINITY],
+  ['-infinity', Number.NEGATIVE_INFINITY],
+]);
+const BOOLEAN_WORDS: ReadonlyMap<string, number> = new Map([
+  ...['yes', 'y', 'on'].map((word) => [word, 1] as const),
+  ...['no', 'n', 'off'].map((word) => [word, 0] as const),
+]);
+/** A number with a decimal comma and optional thousands separators, such as 1.234,5. */
+const DECIMAL_COMMA =
+  /^\s*[-+]?(?:\d{1,3}(?:[. \u00a0\u202f']\d{3})+|\d+)(?:,\d+)?(?:e[-+]?\d+)?\s*$/i;
+/** 1.000 means a thousand in German and other locales. */
+const THOUSANDS = /^\s*[-+]?[1-9]\d{0,2}\.\d{3}\s*$/;
+/** Most cells of an integer column are like this, and need none of the checks below. */
+const SHORT_INTEGER = /^\d{1,15}$/;
+const DAY = /^\d{4}-\d\d-\d\d/;
+
+export function cellConverter(
+  type: string,
+  store: Format | undefined,
+  file: FileImport,
+  count: Count,
+): CellConverter | OpenChoice {
+  const source = fileSource(type, store);
+  const convert = converterFor(source, type, store, file, count);
+  if (typeof convert !== 'function') return convert;
+  const { kind } = source;
+  const { nullText } = file;
+  const holdsStrings = kind === 'text' || kind === 'any';
+  const empty = kind === 'text' && nullText !== '' ? '' : null;
+  const fromText = textConverter(convert, kind, file.hasDecimalComma);
+  return (cell) => {
+    if (typeof cell === 'string') {
+      if (cell === '') return empty;
+      return cell === nullText ? null : fromText(cell);
+    }
+    if (cell === EMPTY_STRING) return holdsStrings ? '' : null;
+    return cell === null ? null : fromJson(cell.json, kind, convert);
+  };
+}
+
+function textConverter(convert: Converter, kind: Kind, hasDecimalComma: boolean): Converter {
+  if (kind === 'boolean') {
+    return (text) => BOOLEAN_WORDS.get(foldCase(text.trim())) ?? convert(text.trim());
+  }
+  if (!NUMBER_KINDS.includes(kind)) return convert;
+  return (text) => {
+    if (kind === 'integer' && SHORT_INTEGER.test(text)) return Number(text);
+    if (hasDecimalComma) {
+      if (!DECIMAL_COMMA.test(text)) return notNumber(text, convert, 'like -1.234,5');
+      return convert(text.replace(/[^\de,+-]/gi, '').replace(',', '.'));
+    }
+    if (!looksLikeNumber(text))
+      return notNumber(text, convert, 'like -1234.5, or pass --decimal-comma for 1.234,5');
+    if (kind === 'integer' && text.includes('.') && THOUSANDS.test(text)) {
+      refuse(
+        'may have a thousands separator. If so, pass --decimal-comma, and otherwise --store COLUMN=real',
+      );
+    }
+    return convert(text);
+  };
+}
+
+/** Converts what else a numeric column accepts. A vector's column, such as FLOAT32(3), has a numeric type too. */
+function notNumber(text: string, convert: Converter, notation: string): NonNullable<Value> {
+  const value = NUMBER_WORDS.get(foldCase(text.trim())) ?? parseBlobLiteral(text);
+  if (value === 0 || value === 1) return convert(String(value));
+  if (value !== undefined) return value;
+  // The converter refuses a time, with advice of its own.
+  if (DAY.test(text)) return convert(text);
+  return refuse(
+    `is not a number. Write numbers ${notation}. To store this value as NULL, name it with --null. To store strings, pass --store COLUMN=text`,
+  );
+}
+
+/** A JSON value has a type of its own, which a column without a type keeps. */
+function fromJson(json: string, kind: Kind, convert: Converter): NonNullable<Value> {
+  if (kind === 'text' || kind === 'json') return convert(json);
+  const text = json === 'true' || json === 'false' ? String(Number(json === 'true')) : json;
+  return kind === 'any' && looksLikeNumber(text) ? exactNumber(text) : convert(text);
+}

@@ -1,0 +1,159 @@
+import { statSync } from 'node:fs';
+import type { DatabaseConnection } from '../../../client/index.ts';
+import { printable, QuorateError } from '../../../common/base/index.ts';
+import { UsageError } from '../../../settings/index.ts';
+import { UndecodableFile } from '../../loading/encoding.ts';
+import {
+  describeKey,
+  isForeignKeyViolation,
+  withMissingReferences,
+} from '../../loading/missing-references.ts';
+import { unreadable } from '../../terminal/output.ts';
+import type { ProgressLine } from '../../terminal/progress-line.ts';
+import { columnsOf, creationOf, type TableColumn } from './columns.ts';
+import { openCsv } from './csv-rows.ts';
+import { danglingRow } from './dangling-row.ts';
+import { FileText } from './file-text.ts';
+import { type Insert, Inserts } from './inserts.ts';
+import { isJson, openJson } from './json-rows.ts';
+import { type FileImport, nameOf, STANDARD_INPUT } from './options.ts';
+import { counted, type FileRows } from './rows.ts';
+import { ImportTransactions } from './transactions.ts';
+
+/** The errors of a transaction that is too large, or too long for a token or for a leader of an earlier release. */
+const TOO_MUCH = /\btransaction(?:TotalMs|Bytes)\b|\bsingleEntryBytes\b/;
+
+export interface ImportContext {
+  readonly connection: DatabaseConnection;
+  readonly progress: ProgressLine;
+  readonly signal: AbortSignal | undefined;
+}
+
+/** A file that is matched with its table. */
+interface Source {
+  readonly rows: FileRows;
+  readonly inserts: Inserts;
+}
+
+/**
+ * Imports a CSV or JSON file, and creates its table if that is missing. Prints what it has skipped, and resolves to the
+ * number of rows. Each error says what is stored of the file.
+ */
+export async function importFile(file: FileImport, context: ImportContext): Promise<number> {
+  const { connection, progress, signal } = context;
+  const transactions = new ImportTransactions(connection, file, signal);
+  const text = new FileText(file);
+  const close = (): void => text.close();
+  signal?.addEventListener('abort', close);
+  try {
+    const notes = await store(file, text, transactions, context).finally(() => progress.clear());
+    if (transactions.rows === 0) notes.push('the file contains no data rows');
+    for (const note of notes) console.error(printable(`${nameOf(file)}: ${note}`));
+    return transactions.rows;
+  } catch (error) {
+    await transactions.rollBack();
+    const failure = withFile(error, file, signal);
+    throw failure === undefined ? error : transactions.withOutcome(failure);
+  } finally {
+    signal?.removeEventListener('abort', close);
+    close();
+  }
+}
+
+/** Resolves to the notes for the user. */
+async function store(
+  file: FileImport,
+  text: FileText,
+  transactions: ImportTransactions,
+  { connection, progress, signal }: ImportContext,
+): Promise<string[]> {
+  // Reading begins at once, since a stream that nobody reads has no listener for its errors.
+  await text.head(1);
+  const table = await columnsOf(connection, file.table);
+  const source = await open(file, text, table);
+  const { newColumns } = source.rows;
+  await transactions.begin();
+  if (newColumns !== undefined) await connection.execute(creationOf(file.table, newColumns));
+  try {
+    await overlapped(converted(source), async (inserts) => {
+      signal?.throwIfAborted();
+      await transactions.add(inserts);
+      progress.show(() => counted(transactions.rows, 'row'));
+    });
+    signal?.throwIfAborted();
+    await transactions.commit();
+  } catch (error) {
+    // Only a deferred key fails with SQLite's own error. The others have their line already.
+    throw isForeignKeyViolation(error) ? await withLine(error, file, table, connection) : error;
+  }
+  return [...source.rows.notes(), ...source.inserts.notes()];
+}
+
+async function open(
+  file: FileImport,
+  text: FileText,
+  table: readonly TableColumn[],
+): Promise<Source> {
+  const openRows = (await isJson(text, file)) ? openJson : openCsv;
+  const rows = await openRows(text, file, table);
+  return { rows, inserts: new Inserts(file, rows.newColumns ?? table) };
+}
+
+async function* converted({ rows, inserts }: Source): AsyncGenerator<Insert[], void, undefined> {
+  for await (const group of rows.groups()) yield group.map((row) => inserts.convert(row));
+}
+
+/** Calls `use` for one item after another, and produces the next meanwhile. The error of the earlier item wins. */
+async function overlapped<T>(
+  items: AsyncIterable<T>,
+  use: (item: T) => Promise<void>,
+): Promise<void> {
+  let using: Promise<void> | undefined;
+  try {
+    for await (const item of items) {
+      await using;
+      using = use(item);
+      using.catch(() => undefined);
+    }
+  } finally {
+    await using;
+  }
+}
+
+/** Extends the foreign key error of a failed COMMIT with the line and column at fault, or else with the stored rows. */
+async function withLine(
+  error: QuorateError,
+  file: FileImport,
+  table: readonly TableColumn[],
+  connection: DatabaseConnection,
+): Promise<QuorateError> {
+  const search = async (text: FileText): ReturnType<typeof danglingRow> => {
+    try {
+      return await danglingRow(connection, file.table, converted(await open(file, text, table)));
+    } finally {
+      text.close();
+    }
+  };
+  // A pipe cannot be read again, and the search fails for a table without rowids.
+  const canReread = file.path !== STANDARD_INPUT && statSync(file.path).isFile();
+  const found = canReread ? await search(new FileText(file)).catch(() => undefined) : undefined;
+  if (found === undefined) return await withMissingReferences(connection, error);
+  const message = `line ${found.line}: ${error.message}: ${describeKey(found.key)}`;
+  return new QuorateError(error.code, message, { cause: error });
+}
+
+/** Returns the error with the name of the file; undefined for a defect. */
+function withFile(
+  error: unknown,
+  file: FileImport,
+  signal: AbortSignal | undefined,
+): QuorateError | undefined {
+  const name = nameOf(file);
+  const outcome = error instanceof QuorateError ? error.outcome : undefined;
+  if (signal?.aborted) return new QuorateError('INTERRUPTED', 'stopped by Ctrl-C', { outcome });
+  if (!(error instanceof QuorateError)) return unreadable(name, error);
+  if (error instanceof UndecodableFile || error instanceof UsageError) return error;
+  const place = /^(?:at )?line \d/.test(error.message) ? `${name} ` : `${name}: `;
+  const remedy = TOO_MUCH.test(error.message) ? '. To commit in smaller parts, use --batch' : '';
+  return new QuorateError(error.code, place + error.message + remedy, { outcome, cause: error });
+}

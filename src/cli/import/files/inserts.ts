@@ -1,0 +1,112 @@
+import type { StatementText } from '../../../client/index.ts';
+import { addToCount, QuorateError, type Value } from '../../../common/base/index.ts';
+import { quoteIdentifier, sameName } from '../../../common/sql/index.ts';
+import { UsageError } from '../../../settings/index.ts';
+import { type Format, ValueRefusal } from '../values/index.ts';
+import { type CellConverter, cellConverter } from './cells.ts';
+import type { TableColumn } from './columns.ts';
+import type { FileImport } from './options.ts';
+import { type Cell, counted, type FileRow } from './rows.ts';
+
+/** The INSERT for the rows that have the same columns. */
+interface Shape {
+  /** The SQL up to the values. */
+  readonly head: string;
+  readonly sql: string;
+  readonly fields: readonly Field[];
+}
+
+interface Field {
+  readonly name: string;
+  /** The position of its cell in the row. */
+  readonly index: number;
+  readonly convert: CellConverter;
+}
+
+/** A converted row. The node runs consecutive ones with the same SQL in one loop. */
+export interface Insert extends StatementText {
+  readonly parameters: { readonly kind: 'positional'; readonly values: readonly Value[] };
+  readonly line: number;
+  readonly shape: Shape;
+}
+
+/** Converts the rows of a file to statements. */
+export class Inserts {
+  readonly #file: FileImport;
+  readonly #shapes = new WeakMap<readonly TableColumn[], Shape>();
+  /** For each loss, such as "in column at were cut to whole seconds", the number of values. */
+  readonly #losses = new Map<string, number>();
+
+  /** Throws UsageError if --store names nothing in the table. */
+  constructor(file: FileImport, table: readonly TableColumn[]) {
+    this.#file = file;
+    for (const what of file.stores.keys()) {
+      const isKnown = (column: TableColumn): boolean =>
+        sameName(what, this.#label(column.name)) || sameName(what, column.type);
+      if (table.some(isKnown)) continue;
+      throw new UsageError(
+        `--store ${what} names neither a column, such as ${this.#label(table[0].name)}, nor the type of one`,
+      );
+    }
+  }
+
+  /** Throws CSV_ROW with line and column, or UsageError if a column needs an option. */
+  convert({ line, columns, cells }: FileRow): Insert {
+    const shape = this.#shapes.get(columns) ?? this.#addShape(columns);
+    const values = shape.fields.map(({ name, index, convert }) => {
+      const cell = cells[index] ?? null;
+      try {
+        return convert(cell);
+      } catch (error) {
+        if (!(error instanceof ValueRefusal)) throw error;
+        const why = error.about(shown(cell), this.#label(name));
+        throw new QuorateError('CSV_ROW', `line ${line}, column ${name}: ${why}`);
+      }
+    });
+    return { sql: shape.sql, parameters: { kind: 'positional', values }, line, shape };
+  }
+
+  notes(): string[] {
+    return [...this.#losses].map(([loss, count]) => `${counted(count, 'value')} ${loss}`);
+  }
+
+  #addShape(columns: readonly TableColumn[]): Shape {
+    const fields: Field[] = [];
+    const choices: string[] = [];
+    for (const [index, column] of columns.entries()) {
+      if (column.isGenerated) continue;
+      const { name, type } = column;
+      const count = (loss: string): void =>
+        addToCount(this.#losses, `of column ${name} ${loss}`, 1);
+      const convert = cellConverter(type, this.#storeOf(column), this.#file, count);
+      if (typeof convert === 'function') fields.push({ name, index, convert });
+      else
+        choices.push(`column ${name}: ${convert.choice.replace('WHAT', () => this.#label(name))}`);
+    }
+    if (choices.length > 0) throw new UsageError(choices.join('; '));
+    const into = `INSERT INTO ${quoteIdentifier(this.#file.table)}`;
+    const head = `${into}(${fields.map(({ name }) => quoteIdentifier(name))}) VALUES`;
+    const sql =
+      fields.length === 0 ? `${into} DEFAULT VALUES` : `${head}(${fields.map(() => '?')})`;
+    const shape = { head, sql, fields };
+    this.#shapes.set(columns, shape);
+    return shape;
+  }
+
+  /** The choice for a column comes before that for its type. */
+  #storeOf({ name, type }: TableColumn): Format | undefined {
+    const stores = [...this.#file.stores];
+    const find = (wanted: string): Format | undefined =>
+      stores.find(([what]) => sameName(what, wanted))?.[1];
+    return find(this.#label(name)) ?? find(type);
+  }
+
+  #label(column: string): string {
+    return `${this.#file.table}.${column}`;
+  }
+}
+
+function shown(cell: Cell): string {
+  if (typeof cell === 'string') return cell;
+  return typeof cell === 'object' && cell !== null ? cell.json : '';
+}

@@ -1,0 +1,70 @@
+import { type DatabaseConnection, importBatch } from '../../../client/index.ts';
+import { QuorateError } from '../../../common/base/index.ts';
+import { formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
+import { isForeignKeyViolation } from '../../loading/missing-references.ts';
+import { explainRefusal } from '../../loading/refused-write.ts';
+import type { Insert } from './inserts.ts';
+
+/** Inserts rows within the open transaction, and names the line of one that SQLite refuses. */
+export class TableWriter {
+  readonly #connection: DatabaseConnection;
+  readonly #table: string;
+  readonly #temporaryIndexes: string[] = [];
+
+  constructor(connection: DatabaseConnection, table: string) {
+    this.#connection = connection;
+    this.#table = table;
+  }
+
+  async write(inserts: readonly Insert[]): Promise<void> {
+    if (inserts.length === 0) return;
+    try {
+      await importBatch(this.#connection, inserts);
+    } catch (error) {
+      if (!(error instanceof QuorateError)) throw error;
+      if (!isForeignKeyViolation(error) || !(await this.#deferSelfReferences()))
+        throw await this.#withLine(error, inserts);
+      await this.write(inserts);
+    }
+  }
+
+  /** Call this before each commit. */
+  async finish(): Promise<void> {
+    for (const index of this.#temporaryIndexes.splice(0))
+      await this.#connection.execute(`DROP INDEX ${index}`);
+  }
+
+  async #withLine(error: QuorateError, inserts: readonly Insert[]): Promise<QuorateError> {
+    const isOfRow = error.code.startsWith('SQLITE_') && error.statementIndex !== undefined;
+    const failed = (message: string): QuorateError =>
+      new QuorateError(error.code, message, { cause: error });
+    if (!isOfRow) return failed(`at line ${inserts[0].line}: ${error.message}`);
+    const { line, shape, parameters } = inserts[error.statementIndex];
+    const rows = [`(${parameters.values.map(formatLiteral)})`];
+    const write = { table: this.#table, head: shape.head, rows };
+    const { message } = await explainRefusal(this.#connection, write, error);
+    return failed(`line ${line}: ${message}`);
+  }
+
+  /**
+   * Lets rows of a self-referencing table refer to later rows of the file, by deferring foreign key checks to COMMIT.
+   * SQLite then looks for rows that refer to each new row, so this also adds temporary indexes to avoid full scans.
+   * Returns false if the table does not refer to itself, or if the checks are already deferred.
+   */
+  async #deferSelfReferences(): Promise<boolean> {
+    if (this.#temporaryIndexes.length > 0) return false;
+    const keys = await this.#connection.query<{ columns: string }>(
+      `SELECT group_concat(printf('"%w"', "from")) AS columns FROM pragma_foreign_key_list(?1)
+       WHERE "table" = ?1 COLLATE NOCASE GROUP BY id`,
+      [this.#table],
+    );
+    if (keys.length > 0) await this.#connection.execute('PRAGMA defer_foreign_keys = ON');
+    for (const [i, { columns }] of keys.entries()) {
+      const index = `quorate_import_${i}`;
+      const table = quoteIdentifier(this.#table);
+      await this.#connection.execute(`CREATE INDEX ${index} ON ${table}(${columns})`);
+      this.#temporaryIndexes.push(index);
+    }
+    return keys.length > 0;
+  }
+}

@@ -1,0 +1,82 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { gzipSync } from 'node:zlib';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { connect } from '../../../src/app/index.ts';
+import { PROGRAM, Program, quorate, startProgram } from '../../support/processes/program.ts';
+import { directoryForFile } from '../../support/temporary-directory.ts';
+
+/* `quorate import FILE` against a node in a process of its own. */
+
+const root = directoryForFile('import-file');
+const TRANSACTION_MS = 3_000;
+let address = '';
+
+beforeAll(async () => {
+  const flags = ['--transaction-total-ms', String(TRANSACTION_MS)];
+  ({ address } = await startProgram(join(root, '1'), flags));
+});
+
+afterAll(() => Program.killAll());
+
+async function open(database: string): Promise<ReturnType<typeof connect>> {
+  const db = connect({ servers: [address], database });
+  onTestFinished(() => db.close());
+  await db.execute('CREATE TABLE t(n INTEGER)');
+  return db;
+}
+
+/** Starts an import whose rows the test writes to its standard input. */
+function importing(database: string, ...options: readonly string[]) {
+  const args = [PROGRAM, 'import', '-s', address, database, '-', '--table', 't', ...options];
+  const child = spawn(process.execPath, args);
+  onTestFinished(() => void child.kill('SIGKILL'));
+  let said = '';
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (text) => {
+      said += text;
+    });
+  return { child, ended: once(child, 'close').then(([code]) => ({ code, said })) };
+}
+
+test('a compressed file is imported, and a missing one is reported', async () => {
+  const db = await open('file');
+  const path = join(root, 'rows.csv.gz');
+  const args = ['import', '-s', address, 'file', path, '--table', 't'];
+  const missing = await quorate(args);
+  expect([missing.code, missing.stderr]).toEqual([1, expect.stringContaining('cannot be read')]);
+  writeFileSync(path, gzipSync('N\n1\n2\n'));
+  expect(await quorate(args)).toEqual({ code: 0, stdout: 'imported 2 rows into t\n', stderr: '' });
+  expect(await db.query('SELECT n FROM t')).toMatchObject([{ n: 1 }, { n: 2 }]);
+});
+
+test('one transaction has no time limit while rows arrive', async () => {
+  const db = await open('slow');
+  const { child, ended } = importing('slow');
+  const pieces = 50;
+  for (let i = 0; i < pieces; i++) {
+    child.stdin.write('{"n": 1}\n'.repeat(10));
+    await sleep((1.6 * TRANSACTION_MS) / pieces);
+  }
+  expect(await db.query('SELECT n FROM t')).toEqual([]);
+  child.stdin.end();
+  expect(await ended).toEqual({ code: 0, said: 'imported 500 rows into t\n' });
+});
+
+test('Ctrl-C stops an import that waits for rows, and says where to continue', async () => {
+  const db = await open('stopped');
+  const { child, ended } = importing('stopped', '--batch', '20');
+  child.stdin.write(`n\n${'1\n'.repeat(30)}`);
+  const count = async (): Promise<number> => (await db.query('SELECT n FROM t')).length;
+  await expect.poll(count, { timeout: 30_000 }).toBe(20);
+  child.kill('SIGINT');
+  const said =
+    'quorate: stopped by Ctrl-C; the rows before line 22 were imported. To continue, repeat the command with --from-line 22\n';
+  expect(await ended).toEqual({ code: 130, said });
+  await db.execute('INSERT INTO t VALUES (2)');
+  expect(await count()).toBe(21);
+});
