@@ -212,6 +212,22 @@ test('a statement with RETURNING is logged even if its rows are not read to the 
   expect(logged(pair)).toEqual(['item:  -> 1', 'item:  -> 2']);
 });
 
+test('the stored triggers do not read the old entries of the log', () => {
+  let checks = 0;
+  const hooks = { progress: () => ++checks < 0 };
+  const checksWith = (entries: number): number => {
+    const pair = logging('create table item(v)');
+    if (entries > 0) pair.write(fill(entries, 'i'));
+    const statement = must(pair.open({ hooks }, 'head').prepare(fill(20_000, 'i')));
+    checks = 0;
+    statement.step();
+    return checks;
+  };
+  const withEmptyLog = checksWith(0);
+  expect(withEmptyLog).toBeGreaterThan(0);
+  expect(checksWith(100)).toBeLessThan(1.1 * withEmptyLog);
+});
+
 test('an interrupt at any point leaves rows and entries together, or neither (E11)', () => {
   let left = Number.POSITIVE_INFINITY;
   const hooks = { progress: () => --left < 0, pageRead: () => --left < 0 };

@@ -52,11 +52,12 @@ export function triggersOf(connection: RawConnection, table: string): string[] {
   const trigger = (when: string, event: string, body: string): string =>
     triggerOf(`${ROW_LOG}_${when}_${event}_${table}`, `${when} ${event}`, table, body);
   const facts = `${quoteText(table)}, ${quoteText(JSON.stringify(columns))}`;
+  // `offset >= 0` is always true. Where `offset` reads as NULL, it ends the DELETE before its subqueries run.
   const entry = (old: string, fresh: string): string => `
     insert into ${ROW_LOG} select max(ifnull(max(number), 0) + 1, ${NOW_MS} * 1000),
       ifnull(offset + ${ENTRY_BYTES} + ifnull(length(old), 0) + ifnull(length(new), 0), 0), ${facts}, ${old}, ${fresh} from ${ROW_LOG};
     delete from ${ROW_LOG} where number in (select number from ${ROW_LOG} order by number limit ${FORGOTTEN_AT_ONCE})
-      and offset < (select offset from ${ROW_LOG} order by number desc limit 1) - ${LOG_BYTES};`;
+      and offset >= 0 and offset < (select offset from ${ROW_LOG} order by number desc limit 1) - ${LOG_BYTES};`;
   const [old, fresh] = [rowOf('old', columns), rowOf('new', columns)];
   // REPLACE deletes conflicting rows without firing a trigger. So they are saved before the change and logged after.
   const same = (key: readonly string[], equals: string): string =>
