@@ -62,7 +62,7 @@ test('a token opens its databases and nothing else', async () => {
     expect((await fetch(port.url + path, { headers: bearer(some) })).status).toBe(403);
   }
   const json = { 'content-type': 'application/json', ...bearer(some) };
-  for (const call of ['cluster', 'past', 'ticket', 'sql']) {
+  for (const call of ['cluster', 'past', 'ticket', 'sql', 'local-sql', 'stop-sql']) {
     expect((await port.post(`/dashboard/api/${call}`, {}, json)).status).toBe(403);
   }
 });
@@ -75,7 +75,9 @@ test('the databases of Quorate itself are open only to the tokens of the node', 
   expect(await run('root', '_quorate-tokens', sql)).toEqual(['1']);
   const json = { 'content-type': 'application/json', ...bearer(all) };
   const question = { sql, database: '_quorate-tokens', mayWrite: true };
-  expect((await port.post('/dashboard/api/sql', question, json)).status).toBe(403);
+  for (const call of ['sql', 'local-sql']) {
+    expect((await port.post(`/dashboard/api/${call}`, question, json)).status).toBe(403);
+  }
   // Such a token would open nothing.
   for (const databases of ['_quorate-tokens', 'one,two', 'one two', 'customer-%']) {
     await expect(add({ databases })).rejects.toThrow('must be a valid database name');
@@ -180,6 +182,15 @@ describe('a token that only reads', () => {
     const transfer = await port.post('/dashboard/api/transfer', { id: '1' }, headers);
     expect(transfer).toMatchObject({ status: 403, json: { code: 'FORBIDDEN' } });
   });
+});
+
+test('a revoked token reads no local data on the dashboard', async () => {
+  const token = await add({ databases: '*' });
+  const headers = { 'content-type': 'application/json', ...bearer(token) };
+  const question = { database: 'app', sql: 'select a from t' };
+  expect((await port.post('/dashboard/api/local-sql', question, headers)).status).toBe(200);
+  await port.cluster.tokens.remove(token);
+  expect((await port.post('/dashboard/api/local-sql', question, headers)).status).toBe(401);
 });
 
 test('a revoked token opens nothing any more, also on a WebSocket', async () => {
