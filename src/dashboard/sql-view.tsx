@@ -1,5 +1,6 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { SqlEditor } from './editor.ts';
+import { NoDatabase } from './no-database.tsx';
 import type { TablesReport } from './public.ts';
 import { RunResult } from './run-result.tsx';
 import { isInProgress, sqlRunner } from './sql-runner.ts';
@@ -121,6 +122,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
         </p>
       )}
       {run !== undefined && <RunResult run={run} />}
+      {!databases.includes(database) && <NoDatabase cluster={cluster} name={database} />}
     </>
   );
 }

@@ -106,7 +106,7 @@ describe.skipIf(CHROMIUM === undefined)('the SQL editor', () => {
     await shows('1 row changed');
     expect([await count(app), await count(shop)]).toEqual([0, 1]);
     expect(await headers()).toEqual([expect.stringMatching(/^appDELETE.*committed/)]);
-    await tab.open('Data');
+    await tab.open('Migrations');
     await page.locator('a[aria-current]', { hasText: 'app' }).waitFor();
   });
 
@@ -119,6 +119,9 @@ describe.skipIf(CHROMIUM === undefined)('the SQL editor', () => {
     await page.goBack();
     await expect.poll(editorText).toBe('DELETE FROM notes');
     expect(await choice().inputValue()).toBe('shop');
+    await visit('#/sql?database=shpo');
+    await shows('There is no database named shpo');
+    await keepInBothThemes('missing-database');
   });
 
   test('keeps edited SQL through Reload and Back', async () => {
@@ -261,7 +264,7 @@ describe.skipIf(CHROMIUM === undefined)('the SQL editor', () => {
     await page.getByLabel('local data').check();
     await run('SELECT text FROM notes');
     await page.getByRole('cell', { name: 'first' }).waitFor();
-    await tab.open('Data');
+    await visit('#/data?database=app');
     await page.getByRole('link', { name: 'notes', exact: true }).waitFor();
     expect(tab.faults.filter((fault) => !fault.includes('Failed to load resource'))).toEqual([]);
   });
