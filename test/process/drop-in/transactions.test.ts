@@ -257,6 +257,38 @@ test(
   },
 );
 
+test(
+  'a write that fails for lack of a leader has no effect, although it has run',
+  PATIENT,
+  async () => {
+    await using run = await start(
+      'follower',
+      `const other = new Database('first.db', { timeout: 120000 });
+    other.pragma('busy_timeout = 0');
+    const read = other.prepare('SELECT count(*) FROM sqlite_schema');
+    db.exec('BEGIN'); fill(300); reach('written');
+    // Once this call has waited in vain, the bridge refuses the next one before the client sees it.
+    equal(codeOf(() => read.get()), 'SQLITE_BUSY');
+    equal(codeOf(() => insert.run('refused')), 'SQLITE_BUSY');
+    reach('refused');
+    while (codeOf(() => read.get()) !== 'ok') await new Promise((done) => setTimeout(done, 10));
+    equal(count(), 300);
+    db.exec('COMMIT');`,
+    );
+    await run.reached('written');
+    for (const node of others) node.freeze();
+    try {
+      run.allow('written');
+      await run.reached('refused');
+    } finally {
+      for (const node of others) node.thaw();
+    }
+    run.allow('refused');
+    await run.succeeds();
+    expect(await run.stored()).toBe(300);
+  },
+);
+
 test('a transaction that is too large for a replay fails with its leader', PATIENT, async () => {
   await using run = await start(
     'follower',

@@ -106,6 +106,10 @@ export class NodeProcess {
   async freezeFor(ms: number): Promise<void> {
     this.freeze();
     await new Promise((resolve) => setTimeout(resolve, ms));
+    this.thaw();
+  }
+
+  thaw(): void {
     this.#program?.signal('SIGCONT');
   }
 
