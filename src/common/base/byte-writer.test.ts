@@ -24,6 +24,20 @@ test('every field is kept when the buffer grows for it', () => {
   }
 });
 
+test('a padded part has its own bytes and zeroes, and nothing of its neighbours', () => {
+  const sources = [1, 2].map((n) => Uint8Array.from({ length: 140 }, (_, at) => 255 - n - at));
+  const writer = ByteWriter.pooled().u8(7);
+  const expected = [7];
+  for (let length = 0; length <= 130; length++) {
+    for (const start of [0, 3, 137 - length]) {
+      const source = sources[start % 2].subarray(3);
+      writer.padded(source, start, length);
+      expected.push(...source.subarray(start, start + length), ...new Uint8Array(-length & 7));
+    }
+  }
+  expect([...writer.finish()]).toEqual(expected);
+});
+
 test('texts are UTF-8, whatever they contain and wherever they are', () => {
   const texts = fc.oneof(
     fc.string({ unit: 'binary', maxLength: 600 }),

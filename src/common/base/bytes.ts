@@ -24,11 +24,6 @@ function wordAt(bytes: Uint8Array, at: number): DataView {
   return word;
 }
 
-function putWord(bytes: Uint8Array, at: number): void {
-  putU32(bytes, at, word.getUint32(0, true));
-  putU32(bytes, at + 4, word.getUint32(4, true));
-}
-
 /** Reads little-endian fields from a buffer; throws DecodeError when a field runs past the end (W2). */
 export class ByteReader {
   readonly bytes: Uint8Array;
@@ -111,17 +106,12 @@ function u32At(bytes: Uint8Array, at: number): number {
   return (bytes[at] | (bytes[at + 1] << 8) | (bytes[at + 2] << 16) | (bytes[at + 3] << 24)) >>> 0;
 }
 
-function putU32(bytes: Uint8Array, at: number, value: number): void {
-  bytes[at] = value;
-  bytes[at + 1] = value >>> 8;
-  bytes[at + 2] = value >>> 16;
-  bytes[at + 3] = value >>> 24;
-}
-
 /** Up to this length, a loop writes ASCII text faster than TextEncoder does. */
 const SHORT_TEXT = 24;
 /** Up to this length, a loop copies bytes faster than making a view of them does. */
-const SHORT_PART = 48;
+const SHORT_PART = 96;
+/** Keeps the first 0 to 4 bytes of a little-endian word. */
+const BYTE_MASKS = Int32Array.of(0, 0xff, 0xffff, 0xff_ffff, -1);
 
 /** Size of the buffer that `ByteWriter.pooled` writers share. It is not freed while any of their output is in use. */
 const POOL_BYTES = 8 * 1024;
@@ -129,20 +119,27 @@ const POOL_BYTES = 8 * 1024;
 const POOLED_BYTES = 512;
 
 const EMPTY = new Uint8Array(0);
+const EMPTY_VIEW = viewOf(EMPTY);
 
 let pool = new Uint8Array(POOL_BYTES);
+let poolView = viewOf(pool);
 let poolTaken = 0;
 
 /** Appends little-endian fields to a buffer that grows by doubling. */
 export class ByteWriter {
   #bytes: Uint8Array<ArrayBuffer>;
+  #view: DataView;
   /** Offset at which this writer's bytes begin in `#bytes`; above 0 only if other writers share that buffer. */
   #start = 0;
   #end = 0;
   #limit: number;
+  /** The last source of `padded`, and a view of it. All texts of a result have the same one, SQLite's heap. */
+  #source: Uint8Array = EMPTY;
+  #sourceView = EMPTY_VIEW;
 
   constructor(capacity = 256) {
     this.#bytes = capacity === 0 ? EMPTY : new Uint8Array(capacity);
+    this.#view = capacity === 0 ? EMPTY_VIEW : viewOf(this.#bytes);
     this.#limit = capacity;
   }
 
@@ -153,10 +150,12 @@ export class ByteWriter {
   static pooled(): ByteWriter {
     if (poolTaken + POOLED_BYTES > POOL_BYTES) {
       pool = new Uint8Array(POOL_BYTES);
+      poolView = viewOf(pool);
       poolTaken = 0;
     }
     const writer = new ByteWriter(0);
     writer.#bytes = pool;
+    writer.#view = poolView;
     writer.#start = poolTaken;
     writer.#end = poolTaken;
     poolTaken += POOLED_BYTES;
@@ -172,7 +171,7 @@ export class ByteWriter {
     return this.#bytes === pool && this.#limit === poolTaken;
   }
 
-  /** Reserves `count` bytes and returns their offset. May replace `#bytes`, so call this before reading `#bytes`. */
+  /** Reserves `count` bytes and returns their offset. May replace `#bytes` and `#view`, so call this before reading them. */
   #reserve(count: number): number {
     if (this.#end + count > this.#limit) this.#grow(count);
     const at = this.#end;
@@ -198,6 +197,7 @@ export class ByteWriter {
     const grown = new Uint8Array(Math.max((this.#limit - this.#start) * 2, needed));
     grown.set(this.#bytes.subarray(this.#start, this.#end));
     this.#bytes = grown;
+    this.#view = viewOf(grown);
     this.#start = 0;
     this.#end = length;
     this.#limit = grown.length;
@@ -210,14 +210,13 @@ export class ByteWriter {
   }
   u32(value: number): this {
     const at = this.#reserve(4);
-    putU32(this.#bytes, at, value);
+    this.#view.setUint32(at, value, true);
     return this;
   }
   /** Writes a u64; a negative value in two's complement. */
   u64(value: bigint): this {
     const at = this.#reserve(8);
-    word.setBigUint64(0, value, true);
-    putWord(this.#bytes, at);
+    this.#view.setBigUint64(at, value, true);
     return this;
   }
   /** Writes an SQL integer. Throws RangeError if it has more than 64 bits. */
@@ -227,16 +226,15 @@ export class ByteWriter {
   }
   f64(value: number): this {
     const at = this.#reserve(8);
-    word.setFloat64(0, value, true);
-    putWord(this.#bytes, at);
+    this.#view.setFloat64(at, value, true);
     return this;
   }
 
   /** Writes a safe integer as a u64. */
   safe(value: number): this {
     const at = this.#reserve(8);
-    putU32(this.#bytes, at, value >>> 0);
-    putU32(this.#bytes, at + 4, Math.floor(value / 2 ** 32));
+    this.#view.setUint32(at, value >>> 0, true);
+    this.#view.setUint32(at + 4, Math.floor(value / 2 ** 32), true);
     return this;
   }
 
@@ -246,12 +244,22 @@ export class ByteWriter {
     return this;
   }
 
-  /** Like `raw`, for a part of `source`. */
-  part(source: Uint8Array, start: number, length: number): this {
-    if (length > SHORT_PART) return this.raw(source.subarray(start, start + length));
-    const at = this.#reserve(length);
-    const bytes = this.#bytes;
-    for (let i = 0; i < length; i++) bytes[at + i] = source[start + i];
+  /** Writes a part of `source`, padded with zeroes to a multiple of 8 bytes. */
+  padded(source: Uint8Array, start: number, length: number): this {
+    const size = pad8(length);
+    if (length > SHORT_PART || start + size > source.length)
+      return this.raw(source.subarray(start, start + length)).zeros(size - length);
+    if (source !== this.#source) {
+      this.#source = source;
+      this.#sourceView = viewOf(source);
+    }
+    const at = this.#reserve(size);
+    const from = this.#sourceView;
+    const to = this.#view;
+    for (let i = 0; i < size; i += 4) {
+      const mask = BYTE_MASKS[Math.max(0, Math.min(4, length - i))];
+      to.setInt32(at + i, from.getInt32(start + i, true) & mask, true);
+    }
     return this;
   }
 
@@ -299,7 +307,7 @@ export class ByteWriter {
 
   /** Overwrites a u32 written earlier. */
   patchU32(at: number, value: number): this {
-    putU32(this.#bytes, this.#start + at, value);
+    this.#view.setUint32(this.#start + at, value, true);
     return this;
   }
 
