@@ -19,4 +19,6 @@ export interface RowOverflow {
 
 export interface CollectOptions extends CallOptions {
   readonly overflow?: RowOverflow | undefined;
+  /** Whether the result of a single query may have `encodedRows`, for a driver that passes them to another thread. */
+  readonly keepsEncoded?: boolean | undefined;
 }
