@@ -109,7 +109,7 @@ function u32At(bytes: Uint8Array, at: number): number {
 /** Up to this length, a loop writes ASCII text faster than TextEncoder does. */
 const SHORT_TEXT = 24;
 /** Up to this length, a loop copies bytes faster than making a view of them does. */
-const SHORT_PART = 96;
+const SHORT_PART = 48;
 /** Keeps the first 0 to 4 bytes of a little-endian word. */
 const BYTE_MASKS = Int32Array.of(0, 0xff, 0xffff, 0xff_ffff, -1);
 
@@ -133,7 +133,7 @@ export class ByteWriter {
   #start = 0;
   #end = 0;
   #limit: number;
-  /** The last source of `padded`, and a view of it. All texts of a result have the same one, SQLite's heap. */
+  /** The last source of `#copyWords`, and a view of it. All texts of a result have the same one, SQLite's heap. */
   #source: Uint8Array = EMPTY;
   #sourceView = EMPTY_VIEW;
 
@@ -247,20 +247,30 @@ export class ByteWriter {
   /** Writes a part of `source`, padded with zeroes to a multiple of 8 bytes. */
   padded(source: Uint8Array, start: number, length: number): this {
     const size = pad8(length);
-    if (length > SHORT_PART || start + size > source.length)
+    if (length > SHORT_PART)
       return this.raw(source.subarray(start, start + length)).zeros(size - length);
+    const at = this.#reserve(size);
+    const bytes = this.#bytes;
+    // Copying words needs a view of the source, which pays off only if a long message has many parts of it.
+    if (bytes !== pool && start > 0 && start + size <= source.length)
+      this.#copyWords(source, start, length, at);
+    else for (let i = 0; i < size; i++) bytes[at + i] = i < length ? source[start + i] : 0;
+    return this;
+  }
+
+  /** Fills the buffer from `at` to its end with `length` bytes of `source`, and then zeroes. */
+  #copyWords(source: Uint8Array, start: number, length: number, at: number): void {
     if (source !== this.#source) {
       this.#source = source;
       this.#sourceView = viewOf(source);
     }
-    const at = this.#reserve(size);
+    const size = this.#end - at;
     const from = this.#sourceView;
     const to = this.#view;
     for (let i = 0; i < size; i += 4) {
       const mask = BYTE_MASKS[Math.max(0, Math.min(4, length - i))];
       to.setInt32(at + i, from.getInt32(start + i, true) & mask, true);
     }
-    return this;
   }
 
   zeros(count: number): this {
