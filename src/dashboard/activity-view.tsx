@@ -22,9 +22,9 @@ const SLOW_COLUMNS: readonly Column<ActivityReport['slowStatements'][number]>[] 
       </a>
     ),
   ],
-  ['Database', ({ database }) => database],
+  ['Database', ({ database }) => database, 'wide-only'],
   ['Count', ({ count }) => numberText(count), 'number'],
-  ['Mean', ({ count, totalMs }) => durationText(totalMs / count), 'number'],
+  ['Mean', ({ count, totalMs }) => durationText(totalMs / count), 'number wide-only'],
   ['Longest', ({ maxMs }) => durationText(maxMs), 'number wide-only'],
   ['Total', ({ totalMs }) => durationText(totalMs), 'number'],
   ['Lock wait', ({ waitedMs }) => durationText(waitedMs), 'number wide-only'],

@@ -12,15 +12,15 @@ const PAUSE_MS = 3_000;
 
 const INSTANCE_COLUMNS: readonly Column<InstanceReport>[] = [
   ['Instance', ({ name }) => <code>{name}</code>],
-  ['Process', ({ process }) => process],
+  ['Process', ({ process }) => process, 'wide-only'],
   ['Release', ({ release }) => release],
-  ['Last contact', ({ lastContact }) => lastContact],
+  ['Last contact', ({ lastContact }) => lastContact, 'wide-only'],
   ['State', ({ state }) => state],
 ];
 
 const APPLIED_COLUMNS: readonly Column<MigrationsReport['applied'][number]>[] = [
   ['Migration', ({ name }) => name],
-  ['Kind', ({ kind }) => kind],
+  ['Kind', ({ kind }) => kind, 'wide-only'],
   ['By', ({ by }) => <code>{by}</code>, 'wide-only'],
   ['Release', ({ release }) => release],
   ['When', ({ finishedMs }) => (finishedMs > 0 ? timeText(finishedMs) : '')],
@@ -51,17 +51,18 @@ interface MigrationsProps {
   readonly database: string;
 }
 
-function Migrations({ cluster: { address, members }, database }: MigrationsProps) {
-  const local = !members.some(({ leader }) => leader);
-  const state = useCall<Namespaces>('migrations', { database, local }, { pauseMs: PAUSE_MS });
+function Migrations({ cluster: { members }, database }: MigrationsProps) {
+  const isLocal = !members.some(({ leader }) => leader);
+  const name = isLocal ? 'local-migrations' : 'migrations';
+  const state = useCall<Namespaces>(name, { database }, { pauseMs: PAUSE_MS });
   const namespaces = state.value?.namespaces;
   return (
     <>
       <CallStatus subject={`the migrations of ${database}`} state={state} />
-      {local && namespaces !== undefined && (
+      {isLocal && namespaces !== undefined && (
         <p class="notice">
-          No leader answers, so this is read from the local data of {address}. It may be out of
-          date, and does not tell which instances are still running.
+          No leader answers, so this is read from local data. It may be out of date, and does not
+          tell which instances are still running.
         </p>
       )}
       {namespaces?.length === 0 && (
@@ -85,16 +86,22 @@ function NamespacePanel({ report }: { readonly report: MigrationsReport }) {
       <header>
         <h2>{namespace}</h2>
         <dl>
-          <dt>Version</dt>
-          <dd>
-            {version} of {newestVersion}
-          </dd>
-          <dt title="An application must know the migrations up to this version to use the database">
-            Minimum version
-          </dt>
-          <dd>{floor}</dd>
-          <dt>Phase</dt>
-          <dd>{phase}</dd>
+          <div>
+            <dt>Version</dt>
+            <dd>
+              {version} of {newestVersion}
+            </dd>
+          </div>
+          <div>
+            <dt title="An application must know the migrations up to this version to use the database">
+              Minimum version
+            </dt>
+            <dd>{floor}</dd>
+          </div>
+          <div>
+            <dt>Phase</dt>
+            <dd>{phase}</dd>
+          </div>
         </dl>
       </header>
       {unkeyedList(problems, (problem) => (

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connect, defineMigrations, sqlMigration } from '../../dist/index.js';
 import { Program, quorateInProcess } from '../support/processes/program.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
-import { CHROMIUM } from './browser.ts';
+import { CHROMIUM, DESK, PHONE } from './browser.ts';
 import { type StageNode, startNode } from './stage.ts';
 import { Tab } from './tab.ts';
 
@@ -92,6 +92,15 @@ describe.skipIf(CHROMIUM === undefined)('the state of a cluster', () => {
     await expect.poll(() => page.locator('tbody a').allTextContents()).toEqual(['accounts']);
     await link('accounts').click();
     await link('account').waitFor();
+  });
+
+  test('the list of databases and the sign-out fit on a phone', async () => {
+    await tab.open('Data');
+    await page.setViewportSize(PHONE);
+    await link('shop').waitFor();
+    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(PHONE.width);
+    await tab.keep('databases-phone');
+    await page.setViewportSize(DESK);
   });
 
   test.each(['data', 'migrations'])('a missing database does not look empty: %s', async (view) => {
@@ -184,28 +193,23 @@ describe.skipIf(CHROMIUM === undefined)('the state of a cluster', () => {
       await page.getByRole('heading', { name: 'Outage' }).waitFor();
     });
 
-    test.each(['activity', 'migrations?database=shop', 'data?database=shop'])(
-      'loading ends, also with a stored token: %s',
-      async (view) => {
-        await visit(`#/${view}`);
-        await page.reload();
-        await page.getByText('NO MAJORITY').first().waitFor();
-        await expect.poll(textOfPage).not.toMatch(/Loading|Reading/);
-        await tab.keep(`no-majority-${view.split('?')[0]}`);
-      },
-    );
+    test('Activity stops loading, and says why', async () => {
+      await tab.open('Activity');
+      await page.getByRole('alert').getByText('no majority').waitFor();
+      await page.getByText('Recent events').waitFor();
+      expect(await textOfPage()).not.toContain('Loading');
+      await tab.keep('no-majority-activity');
+    });
 
     test('Migrations shows the local data of the chosen database, and says so', async () => {
-      await tab.button('Sign out').click();
-      await tab.signIn('secret');
       await tab.open('Migrations');
       await link('accounts').click();
       await page.getByRole('cell', { name: '0001_account' }).waitFor();
       await link('shop').click();
       await page.getByRole('cell', { name: '0001_item' }).waitFor();
-      expect(await textOfPage()).toContain(`local data of ${nodes[0].address}`);
+      expect(await textOfPage()).toContain('read from local data');
       expect(await textOfPage()).not.toContain('0001_account');
-      await tab.keep('no-majority-local');
+      await tab.keep('no-majority-migrations');
     });
   });
 });

@@ -127,6 +127,7 @@ export const REQUIRED_RIGHTS = {
     'dashboard/tables': 'read-local',
     'dashboard/sizes': 'read-local',
     'dashboard/migrations': 'read-all',
+    'dashboard/local-migrations': 'read-local',
     'dashboard/sql': 'read-all',
     'dashboard/local-sql': 'read-local',
     /** Its answer has no rows, and only the page that has started a run knows its id. */

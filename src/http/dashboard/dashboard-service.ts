@@ -14,7 +14,7 @@ import {
   transferLeadership,
 } from './cluster-reporter.ts';
 import type { Call } from './dashboard-call.ts';
-import { reportMigrations } from './migrations.ts';
+import { migrationsReporter } from './migrations.ts';
 import { sqlCalls } from './sql.ts';
 import { reportSizes, reportTables } from './table-reports.ts';
 import { Tickets } from './tickets.ts';
@@ -35,7 +35,8 @@ export function dashboardService(context: HttpContext, past: readonly PastMeasur
     past: async () => ({ list: past }),
     tables: reportTables,
     sizes: reportSizes,
-    migrations: reportMigrations,
+    migrations: migrationsReporter(),
+    'local-migrations': migrationsReporter('local'),
     ...sqlCalls(),
     assign: assignRole,
     transfer: transferLeadership,

@@ -1,4 +1,3 @@
-import type { CallOptions } from '../../client/index.ts';
 import type { MigrationsReport } from '../../dashboard/public.ts';
 import { describeNamespace, readOverviewWithFailures } from '../../migrations/index.ts';
 import { withDatabase } from '../http-context.ts';
@@ -6,18 +5,18 @@ import type { Call } from './dashboard-call.ts';
 
 const LOOK_MS = 5_000;
 
-/** Reports what `quorate migrate status` shows. The request's flag `local` does the same as its `--local`. */
-export const reportMigrations: Call = async (request, context, signal) => {
-  const servers = context.nodeAddress();
-  const target = { database: request.database, servers, tls: context.tlsFlags };
-  const source: CallOptions = request.flag('local')
-    ? { consistency: 'local', readFrom: servers }
-    : { readFrom: 'any' };
-  const overview = await withDatabase(context, target.database, (database) =>
-    readOverviewWithFailures(database, undefined, { ...source, signal, timeoutMs: LOOK_MS }),
-  );
-  const namespaces: readonly MigrationsReport[] = overview.statuses.map((status) =>
-    describeNamespace(status, overview, target),
-  );
-  return { namespaces };
-};
+/** Returns the call that reports what `quorate migrate status` shows, or with 'local' what its `--local` shows. */
+export function migrationsReporter(consistency?: 'local'): Call {
+  return async (request, context, signal) => {
+    const { database } = request;
+    const target = { database, servers: context.nodeAddress(), tls: context.tlsFlags };
+    const options = { consistency, readFrom: 'any', signal, timeoutMs: LOOK_MS };
+    const overview = await withDatabase(context, database, (opened) =>
+      readOverviewWithFailures(opened, undefined, options),
+    );
+    const namespaces: readonly MigrationsReport[] = overview.statuses.map((status) =>
+      describeNamespace(status, overview, target),
+    );
+    return { namespaces };
+  };
+}
