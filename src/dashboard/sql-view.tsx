@@ -32,6 +32,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
   const database = chosenDatabase(hash, databases) ?? 'app';
   const container = useRef<HTMLDivElement>(null);
   const [editor, setEditor] = useState<SqlEditor>();
+  const [isEditorMissing, setEditorMissing] = useState(false);
   const [isLocal, setLocal] = useState(false);
   /** Whether the editor's SQL came from a link, and the user has neither edited nor run it. */
   const [isFromLink, setFromLink] = useState(false);
@@ -52,14 +53,17 @@ export function SqlView({ cluster, hash }: ViewProps) {
   useEffect(() => {
     let opened: SqlEditor | undefined;
     // The editor is loaded on demand, so that other views do not wait for it.
-    void import('./editor.ts').then((module) => {
-      if (container.current === null) return;
-      opened = new module.SqlEditor(container.current, {
-        run: () => latest.current.start({ mayWrite: true }),
-        changed: (text) => keepDraft(latest.current.database, text),
-      });
-      setEditor(opened);
-    });
+    import('./editor.ts').then(
+      (module) => {
+        if (container.current === null) return;
+        opened = new module.SqlEditor(container.current, {
+          run: () => latest.current.start({ mayWrite: true }),
+          changed: (text) => keepDraft(latest.current.database, text),
+        });
+        setEditor(opened);
+      },
+      () => setEditorMissing(true),
+    );
     return () => opened?.destroy();
   }, []);
 
@@ -110,6 +114,11 @@ export function SqlView({ cluster, hash }: ViewProps) {
           <span class="quiet end">{canWrite && !isLocal ? 'Writes are allowed' : 'Read only'}</span>
         </div>
       </section>
+      {isEditorMissing && (
+        <p class="notice bad" role="alert">
+          The editor could not be loaded from the node. Reload the page.
+        </p>
+      )}
       {!isLocal && !members.some(({ leader }) => leader) && (
         <p class="notice">
           This node reaches no leader, so SQL waits for one. Choose <b>local data</b> to query the

@@ -103,12 +103,17 @@ describe.skipIf(CHROMIUM === undefined)('the state of a cluster', () => {
     await page.setViewportSize(DESK);
   });
 
-  test.each(['data', 'migrations'])('a missing database does not look empty: %s', async (view) => {
-    await visit(`#/${view}?database=shpo`);
-    await page.getByText('There is no database named shpo').waitFor();
-    expect(await textOfPage()).not.toMatch(/0 tables|No application/);
-    await tab.keep(`${view}-missing`);
-  });
+  test.each(['data', 'migrations', 'sql'])(
+    'a missing database does not look empty: %s',
+    async (view) => {
+      await visit('#/cluster');
+      await page.getByRole('heading', { name: 'Healthy' }).waitFor();
+      await visit(`#/${view}?database=shpo`);
+      await page.getByText('There is no database named shpo').waitFor();
+      expect(await textOfPage()).not.toMatch(/0 tables|No application/);
+      await tab.keep(`${view}-missing`);
+    },
+  );
 
   test('a failed migration is shown as quorate migrate status shows it', async () => {
     const failing = deploy('accounts', '1.5', [ACCOUNT, UNIQUE_MAIL]);
@@ -147,6 +152,14 @@ describe.skipIf(CHROMIUM === undefined)('the state of a cluster', () => {
     await link('shop').click();
     await page.locator('[aria-current]', { hasText: 'shop' }).waitFor();
     expect(await textOfPage()).not.toContain('0001_account');
+    await page.unrouteAll();
+  });
+
+  test('the editor says if it could not be loaded', async () => {
+    await page.route('**/editor.js', (route) => route.abort());
+    await page.reload();
+    await tab.open('SQL');
+    await page.getByRole('alert').getByText('The editor could not be loaded').waitFor();
     await page.unrouteAll();
   });
 
