@@ -93,7 +93,7 @@ function noHeader(candidates: readonly Candidate[], table: readonly TableColumn[
     candidates.find((each) => isNear || each.row.line === firstLine) ?? candidates[0];
   const names = unknown.slice(0, SHOWN_NAMES).map((name) => JSON.stringify(name.slice(0, 40)));
   return ambiguous(
-    `line ${row.line} is not a header of this table, because ${names.join(', ')} cannot be matched to its columns (${namesOf(table)}). Correct the header, or name another separator with --separator. To import the cells in the order of the columns, pass --skip ${index + 1} if that line is a header, or --skip 0 if the file has none`,
+    `line ${row.line} is not a header of this table, because ${names.join(', ')} cannot be matched to its columns (${namesOf(table)}). Correct the header, add the columns to the table, or name another separator with --separator. To import the cells in the order of the columns, pass --skip ${index + 1} if that line is a header, or --skip 0 if the file has none`,
   );
 }
 

@@ -13,13 +13,13 @@ export const FILE_OPTIONS: Options = {
   '--separator CHARACTER':
     'the separator of a CSV file, if its header does not show it; \\t stands for a tab',
   '--csv': 'the separator is a comma',
-  '--skip N': 'skip the first N rows of a CSV file; 0 says that it has no header',
+  '--skip ROWS': 'skip so many rows at the top of a CSV file; 0 says that it has no header',
   '--null TEXT': "store cells with this content as NULL; '' also keeps rows of empty cells",
   '--decimal-comma': 'numbers are written like 1.234,5',
   '--no-quotes': 'quotes are part of the data, and never enclose a cell',
   '--encoding NAME': 'the encoding of the file, if it is not UTF-8, such as windows-1252',
-  '--batch N': 'commit after every N rows, so that other writers can go on',
-  '--from-line N': 'leave out the rows before this line, to continue an import with --batch',
+  '--batch ROWS': 'commit each time after so many rows, so that other writers can go on',
+  '--from-line LINE': 'leave out the rows before this line, to continue an import with --batch',
 };
 
 /** The path that stands for standard input. */

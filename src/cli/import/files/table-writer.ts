@@ -37,7 +37,7 @@ export class TableWriter {
   async #withLine(error: QuorateError, inserts: readonly Insert[]): Promise<QuorateError> {
     const isOfRow = error.code.startsWith('SQLITE_') && error.statementIndex !== undefined;
     const failed = (message: string): QuorateError =>
-      new QuorateError(error.code, message, { cause: error });
+      new QuorateError(error.code, message, { cause: error, outcome: error.outcome });
     if (!isOfRow) return failed(`at line ${inserts[0].line}: ${error.message}`);
     const { line, shape, parameters } = inserts[error.statementIndex];
     const rows = [`(${parameters.values.map(formatLiteral)})`];

@@ -108,11 +108,14 @@ export class ImportTransactions {
     if (isUnknown) state = this.#doubt();
     else if (resume !== undefined)
       state = `the rows before line ${resume} were imported. To continue, repeat the command with --from-line ${resume}`;
-    const message = `${error.message}; ${state}`;
+    // The client's own message has doubts about the request, but only a commit can store anything.
+    const isUnanswered = error.outcome === 'unknown' && error.code !== 'INTERRUPTED';
+    const message = `${isUnanswered ? 'the leader was lost or has not answered' : error.message}; ${state}`;
     if (error instanceof UsageError) return new UsageError(message);
     const rolledBack = resume === undefined && this.#isOpen ? 'rolled-back' : undefined;
     const outcome = isUnknown ? 'unknown' : rolledBack;
-    return new QuorateError(error.code, message, { outcome, cause: error });
+    const code = error.code === 'OUTCOME_UNKNOWN' && !isUnknown ? 'CONNECTION_LOST' : error.code;
+    return new QuorateError(code, message, { outcome, cause: error });
   }
 
   #doubt(): string {
