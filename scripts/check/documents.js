@@ -12,7 +12,7 @@ import { shellProblems } from './shell-blocks.js';
 const root = join(dirname(fileURLToPath(import.meta.url)), '../..');
 const SKIPPED = new Set(['node_modules', 'dist', 'build', 'coverage', '.git', '.tmp']);
 /** The page that tells the builds of 0.1.0 apart, which only their commits can. */
-const WITH_COMMITS = 'docs/changelog/before-0.5.0.md';
+const WITH_COMMITS = 'docs/reference/older-releases.md';
 /** Seven or eight hex digits with both a letter and a digit, as a word of their own. */
 const COMMIT = /(?<![\w-])(?=\d*[a-f])(?=[a-f]*\d)[\da-f]{7,8}(?![\w-])/;
 const DOCUMENT = /\.md$/;
