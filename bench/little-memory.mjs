@@ -18,7 +18,7 @@ const { values } = parseArgs({
     mb: { type: 'string', default: '860' },
     memory: { type: 'string', default: '64MiB' },
     encrypt: { type: 'boolean', default: false },
-    goal: { type: 'string', default: '300' },
+    goal: { type: 'string', default: '350' },
     nodes: { type: 'string', default: '3' },
     only: { type: 'string', default: '' },
     dir: { type: 'string', default: tmpdir() },

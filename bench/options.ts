@@ -78,7 +78,7 @@ what is no rate, then how each contestant was set up.
   --limit S         ends the bench, with what it has, when a row takes longer (default 3600)
   --quick           does it all work? 1 round of 0.4 s, too short for figures, of the rows
                     ${inLines(QUICK)}
-  --publish PART    standard, hosts, loopback or silent: measures these rows of the manual beside their peers, in rounds of 0.4 s,
+  --publish PART    standard, orms, hosts, loopback or silent: measures these rows of the manual beside their peers, in short rounds,
                     and writes the figures into README.md, docs/reference/performance.md and bench/results
   --dir DIRECTORY   where data is put; on a real disk (default bench/data)
   --out DIRECTORY   where table.md, table.json, table.svg and latencies.svg are put (default bench/results/latest)

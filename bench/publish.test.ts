@@ -4,13 +4,20 @@ import {
   callsTable,
   concurrentTable,
   headline,
+  headlineWithOrm,
   PUBLICATIONS,
   publish,
   standardTable,
   withBlock,
 } from './publish.ts';
 import type { Collected } from './save.ts';
-import { CALL_ROWS, CONCURRENT, CONCURRENT_ROWS, PIPELINED } from './table/postgres-rows.ts';
+import {
+  CALL_ROWS,
+  CONCURRENT,
+  CONCURRENT_ROWS,
+  ORM_ROWS,
+  PIPELINED,
+} from './table/postgres-rows.ts';
 import { buildsTable } from './table/report.ts';
 import { STANDARD_ROWS } from './table/standard-rows.ts';
 
@@ -71,7 +78,7 @@ test('the headline ends with the row in which Quorate is furthest behind, in bot
     [200, 0, 1_000, 700, 1_200],
   ];
   const rows = standardRows('northwind-1', 'northwind-1-lease', 'tpcc-12');
-  const table = headline(runOf(rates, [], rows));
+  const table = headline(runOf(rates, [], rows), '');
   expect(table.trim().split('\n').slice(2)).toEqual([
     '| transactions of the TPC-C mix, 12 clients | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
     '| Northwind, one client (worst row) | 1,000 | 100 (0.10×) | 900 (0.90×) |',
@@ -79,7 +86,7 @@ test('the headline ends with the row in which Quorate is furthest behind, in bot
 });
 
 test('the headline does not repeat a typical row that is also the worst', () => {
-  const table = headline(runOf([[200, 0, 1_000, 700, 1_200]], [], standardRows('tpcc-12')));
+  const table = headline(runOf([[200, 0, 1_000, 700, 1_200]], [], standardRows('tpcc-12')), '');
   expect(table.trim().split('\n').slice(2)).toEqual([
     '| transactions of the TPC-C mix, 12 clients (worst row) | 1,000 | 200 (0.20×) | 1,200 (1.2×) |',
   ]);
@@ -95,9 +102,22 @@ test('the headline claims a lead only if each round is faster than all those of 
     name,
     runs: rounds.flatMap((round) => round.results[who].runs),
   }));
-  expect(headline({ ...runOf([]), outcomes: [{ ...rounds[0], results }] })).toContain(
+  expect(headline({ ...runOf([]), outcomes: [{ ...rounds[0], results }] }, '')).toContain(
     '| 1,000 | 1,200 (within noise) | 1,400 (1.4×) |',
   );
+});
+
+test("the standard run and that of the ORMs each keep the other's rows of the README", () => {
+  const readme = readFileSync('README.md', 'utf8');
+  const rowsOf = (table: string): string[] => table.trim().split('\n').slice(2);
+  const rates = [[200, 0, 1_000, 0, 700]];
+
+  const afterOrms = rowsOf(headlineWithOrm(runOf(rates, [], ORM_ROWS), readme));
+  expect(afterOrms.pop()).toMatch(/an order through Drizzle.* \| 1,000 \| 200 \(0.20×\) \| 700 /);
+  expect(afterOrms.length).toBeGreaterThanOrEqual(4);
+
+  const [, ormRow] = rowsOf(headline(runOf(rates, [], standardRows('tpcc-12')), readme));
+  expect(readme).toContain([...afterOrms, ormRow, '\n<!-- end of figures -->'].join('\n'));
 });
 
 const BESIDE_A_RELEASE: Collected = {

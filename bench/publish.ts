@@ -11,6 +11,7 @@ import {
   concurrently,
   HOSTS_CALL_ROWS,
   HOSTS_ROWS,
+  ORM_ROWS,
   onFollower,
   PIPELINED,
 } from './table/postgres-rows.ts';
@@ -26,7 +27,8 @@ export const RATE_ROWS =
   `insert-1 insert-64 select-linearizable select-local transaction-mixed transaction-inserts select-1 select-64
   statements-1000`.split(/\s+/);
 
-type Blocks = Record<string, (run: Collected) => string>;
+/** Each block is made from the run, and may keep parts of the document that another run has measured. */
+type Blocks = Record<string, (run: Collected, document: string) => string>;
 
 /** A part of the published figures, which one run measures. */
 export interface Publication {
@@ -36,6 +38,7 @@ export interface Publication {
   readonly defaults?: {
     readonly compare: string;
     readonly rounds: number;
+    readonly seconds?: number;
     readonly warmUp: number;
   };
   /** Directory of the full output. */
@@ -52,10 +55,22 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Pu
       defaults: { compare: `postgresql,${NATIVE}`, rounds: 4, warmUp: 24 },
       output: 'bench/results/standard',
       documents: {
-        'README.md': { standard: headline },
+        'README.md': { headline },
         'docs/reference/performance.md': {
           standard: (run) => `${standardTable(run)}\n\n${setup(run, 'standard')}`,
         },
+      },
+    },
+  ],
+  [
+    'orms',
+    {
+      ids: ORM_ROWS.map(({ id }) => id).filter((id) => !id.includes('-plain-')),
+      defaults: { compare: 'postgresql', rounds: 3, seconds: 1, warmUp: 30 },
+      output: 'bench/results/orms',
+      documents: {
+        'README.md': { headline: headlineWithOrm },
+        'docs/reference/performance.md': { orms: ormsTable },
       },
     },
   ],
@@ -81,7 +96,7 @@ export const PUBLICATIONS: ReadonlyMap<string, Publication> = new Map<string, Pu
         'README.md': { failover },
         'docs/reference/performance.md': {
           setup: (run) => setup(run, 'loopback'),
-          calls: callsTable,
+          calls: (run) => callsTable(run),
           rates: ratesTable,
           probes: probesTable,
         },
@@ -106,7 +121,8 @@ export function publish({ documents }: Publication, run: Collected): void {
   if (missing.length > 0) throw new Error(`the manual was not changed: ${missing[0]}`);
   const texts = Object.entries(documents).map(([file, blocks]) => {
     let text = readFileSync(file, 'utf8');
-    for (const [name, block] of Object.entries(blocks)) text = withBlock(text, name, block(run));
+    for (const [name, block] of Object.entries(blocks))
+      text = withBlock(text, name, block(run, text));
     return { file, text };
   });
   for (const { file, text } of texts) writeFileSync(file, text);
@@ -217,17 +233,21 @@ export function standardTable(run: Collected): string {
   );
 }
 
-/** The README's rows: the id and a title. */
+/** The README's rows of the standard workloads: the id and a title. */
 const HEADLINE: readonly (readonly [string, string])[] = [
   ['northwind-24', 'Northwind requests through Drizzle, 24 clients'],
-  ['northwind-24-lease', 'the same with `lease`'],
-  ['northwind-secured', 'Northwind with TLS and encryption'],
-  ['northwind-replicas', 'Northwind on replicas'],
-  ['northwind-remote', 'Northwind through `connect()`'],
-  ['northwind-secured-remote', 'the same with TLS and encryption'],
+  ['northwind-remote', 'the same through `connect()`'],
   ['tpcc-12', 'transactions of the TPC-C mix, 12 clients'],
   ['tpcc-remote', 'the same through `connect()`'],
 ];
+
+/** The README's last row, which the run of the ORMs measures. */
+const ORM_HEADLINE = {
+  id: 'hosts-drizzle-16',
+  title: 'transactions that place an order through Drizzle, 16 clients',
+};
+
+const MODES = ['per second', POSTGRES, 'Quorate, default mode', 'Quorate, `concurrent`'];
 
 /** Returns whether a contestant is ahead of PostgreSQL in the median, but not in all rounds. */
 function leadsWithinNoise(outcome: Outcome, name: string): boolean {
@@ -237,26 +257,59 @@ function leadsWithinNoise(outcome: Outcome, name: string): boolean {
   return leads && Math.min(...rates(name)) <= Math.max(...rates(POSTGRES));
 }
 
-/** Returns the rates of a run's typical rows, and of its row in which Quorate is furthest behind PostgreSQL. */
-export function headline({ outcomes }: Collected): string {
+/** Returns a title and the rates under the headings MODES. */
+function modesLine(outcome: Outcome, title: string): string[] {
+  const rates = [POSTGRES, QUORATE, CONCURRENT].map((name) =>
+    leadsWithinNoise(outcome, name)
+      ? `${rounded(rateIn(outcome, name))} (within noise)`
+      : compared(outcome, name, rounded),
+  );
+  return [title, ...rates];
+}
+
+/** Returns the cells of each row in the README's table of rates. */
+function headlineIn(readme: string): string[][] {
+  const [, , ...rows] = readme
+    .slice(readme.indexOf(`| ${MODES[0]} |`))
+    .split('\n\n')[0]
+    .split('\n');
+  return rows.map((row) =>
+    row
+      .split('|')
+      .slice(1, -1)
+      .map((cell) => cell.trim()),
+  );
+}
+
+/**
+ * Returns the rates of a run's typical rows, and of its row in which Quorate is furthest behind PostgreSQL. The ORM's row
+ * stays as it is in the README.
+ */
+export function headline({ outcomes }: Collected, readme: string): string {
   const ratio = (outcome: Outcome): number => rateIn(outcome, QUORATE) / rateIn(outcome, POSTGRES);
   const worst = outcomes.reduce((a, b) => (ratio(b) < ratio(a) ? b : a));
-  const line = (outcome: Outcome, title: string): string[] => [
-    outcome === worst ? `${title} (worst row)` : title,
-    ...[POSTGRES, QUORATE, CONCURRENT].map((name) =>
-      leadsWithinNoise(outcome, name)
-        ? `${rounded(rateIn(outcome, name))} (within noise)`
-        : compared(outcome, name, rounded),
-    ),
-  ];
+  const line = (outcome: Outcome, title: string): string[] =>
+    modesLine(outcome, outcome === worst ? `${title} (worst row)` : title);
   const lines = HEADLINE.flatMap(([id, title]) =>
     outcomes.filter(({ row }) => row.id === id).map((outcome) => line(outcome, title)),
   );
   if (!HEADLINE.some(([id]) => id === worst.row.id)) lines.push(line(worst, worst.row.title));
-  return markdown(
-    ['per second', POSTGRES, 'Quorate, default mode', 'Quorate, `concurrent`'],
-    lines,
-  );
+  const kept = headlineIn(readme).filter(([title]) => title === ORM_HEADLINE.title);
+  return markdown(MODES, [...lines, ...kept]);
+}
+
+/** Returns the README's table with the ORM's row of this run. */
+export function headlineWithOrm({ outcomes }: Collected, readme: string): string {
+  const kept = headlineIn(readme).filter(([title]) => title !== ORM_HEADLINE.title);
+  const measured = outcomes
+    .filter(({ row }) => row.id === ORM_HEADLINE.id)
+    .map((outcome) => modesLine(outcome, ORM_HEADLINE.title));
+  return markdown(MODES, [...kept, ...measured]);
+}
+
+function ormsTable({ outcomes }: Collected): string {
+  const lines = outcomes.map((outcome) => modesLine(outcome, outcome.row.title));
+  return `${markdown(MODES, lines)}\n\n${measuredOn('orms')}.`;
 }
 
 function seconds(ms: number): string {
