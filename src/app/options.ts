@@ -94,7 +94,7 @@ export interface NodeOptions {
   /**
    * Format of the Raft log. 2 stores only the changed bytes of each page, and is used once all members allow it. 1 keeps
    * the cluster on whole pages, and compacts this node's log so that C dqlite can open its directory
-   * (docs/operate/upgrade.md). Default 2, or 1 in a cluster that came from C dqlite.
+   * (docs/integrations/dqlite.md). Default 2, or 1 in a cluster that came from C dqlite.
    */
   readonly raftLogFormat?: 1 | 2 | undefined;
   /**

@@ -93,7 +93,10 @@ describe.skipIf(installed.code !== 0 && !interoperabilityRequired)('the page abo
     await run(SEED.replace('NODE_ENV=development', `QUORATE_SERVERS=${address}`));
 
     const port = await freePort();
-    const studio = start(`${STUDIO.replace('127.0.0.1:9001', address).trim()} --port ${port}`);
+    const cluster = `QUORATE_STANDBY=0 QUORATE_SERVERS=${address}`;
+    const studio = start(
+      `${STUDIO.replace('NODE_ENV=development', cluster).trim()} --port ${port}`,
+    );
     await studio.says('Prisma Studio is running');
     // Studio's page sends its SQL to the server like this.
     const ask = async (request: object): Promise<unknown> => {

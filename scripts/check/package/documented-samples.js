@@ -302,11 +302,7 @@ const SURROUNDINGS = {
       'migrations/0001_user.mjs': `export const up = (db) =>
         db.schema.createTable('user').addColumn('id', 'integer', (it) => it.primaryKey()).execute();`,
     },
-    after: `import { startNode } from 'quorate';
-      const node = await startNode({ temporary: true });
-      const db = node.database('app', { schema: { migrations } });
-      await db.schema.ready();
-      await db.query('SELECT id FROM user');`,
+    after: "await db.query('SELECT id FROM user'); await db.close();",
   },
   'write-and-deploy': {
     files: MIGRATION,
