@@ -232,7 +232,8 @@ describe.skipIf(CHROMIUM === undefined)('in a browser', () => {
     await page.locator('.member.leader').waitFor();
     expect(await page.locator('.member.leader .address').textContent()).not.toBe(leader.address);
     await page.getByText('restart the node').waitFor();
-    if (SCREENSHOTS !== undefined) await page.waitForTimeout(6_000);
+    // The captions of the charts keep the last values of the failed member for 10 s.
+    if (SCREENSHOTS !== undefined) await page.waitForTimeout(12_000);
     await tab.keep('failover');
   });
 
