@@ -151,3 +151,17 @@ test.each([0, 5, 10, 15])('a leader that stops %i ms into a copy loses nothing',
     expect((await service.create('customer-2')).content).toEqual(first.content);
   });
 });
+
+test('migrations that only one tenant gets do not reach the next', async () => {
+  await story(6, async (world) => {
+    const migrations = listOf([ITEM, SEED]);
+    const licence = sqlMigration('0001', `create table licence as select 'customer 1' as holder`);
+    const extra = defineMigrations({ namespace: 'extra', entries: [licence] });
+    const service = await new Service(world, 'one', migrations).start();
+    await using open = service.client.database('customer-1', { schema: { migrations } });
+    await open.schema?.ready();
+    await service.create('customer-1', { migrations: extra });
+    const { content } = await service.create('replay');
+    expect(await service.create('customer-2')).toEqual({ isCopy: true, content });
+  });
+});

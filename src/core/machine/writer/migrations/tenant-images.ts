@@ -14,6 +14,8 @@ const IMAGES_BYTES = 16 * 1024 * 1024;
 interface Replay {
   /** That instance and its rights. */
   readonly owner: string;
+  /** The `boot` of its first registration. An instance that opens the database a second time may bring other migrations. */
+  readonly boot: string;
   /** The database's version after the last of these requests. Any other write ends the replay, since it changes this. */
   readonly change: number;
   /** What the result depends on; undefined until the first migration. */
@@ -47,7 +49,7 @@ export class TenantImages {
     const { timeUses } = state.engine;
     const answer = perform();
     if (state.engine.timeUses !== timeUses) return answer;
-    this.#replays.set(database, { owner: replay.owner, change: database.store.head.change, key });
+    this.#replays.set(database, { ...replay, change: database.store.head.change, key });
     if (key !== undefined && canServe(answer)) this.#keep(database, key);
     return answer;
   }
@@ -58,9 +60,11 @@ export class TenantImages {
     if (sender === undefined) return undefined;
     const owner = JSON.stringify([sender, rightsOf(job)]);
     const { pages, change } = database.store.head;
-    if (pages === 0) return { owner, change, key: undefined };
+    const boot = request.op === 'register' ? request.participant.boot : undefined;
+    if (pages === 0 && boot !== undefined) return { owner, boot, change, key: undefined };
     const replay = this.#replays.get(database);
-    return replay?.owner === owner && replay.change === change ? replay : undefined;
+    if (replay?.owner !== owner || replay.change !== change) return undefined;
+    return boot === undefined || boot === replay.boot ? replay : undefined;
   }
 
   #keep({ store }: MachineDatabase, key: string): void {
