@@ -22,7 +22,7 @@ export interface Refusal {
 }
 
 /** Runs a statement that either takes effect or, even with ON CONFLICT FAIL, has none. Returns SQLite's error. */
-export async function attempt(
+async function attempt(
   connection: DatabaseConnection,
   sql: string,
 ): Promise<QuorateError | undefined> {
