@@ -4,10 +4,17 @@ import { findOutside, isAt, type Word, wordsOf } from './words.ts';
 /** The table in which libSQL lists its vector indexes. */
 export const LIBSQL_INDEX_LIST = 'libsql_vector_meta_shadow';
 
+const VECTOR_TYPE = /^(?:F32_BLOB|FLOAT32)\s*\(\s*0*([1-9]\d*)\s*\)$/i;
 const VECTOR_FUNCTION =
   /^(?:vector(?:32|_extract|_distance_cos|_distance_l2|_top_k)?|libsql_vector_idx)$/;
 /** After one of these words, `vector` before a parenthesis is the name of a table, not a function call. */
 const NAMES_TABLE = /^(?:table|exists|into|on|references|\.)$/;
+
+/** Returns 3 for the column type `F32_BLOB(3)`, and undefined for a type that is not a vector. */
+export function vectorDimensions(declaredType: string): number | undefined {
+  const match = VECTOR_TYPE.exec(declaredType);
+  return match === null ? undefined : Number(match[1]);
+}
 
 /** Returns the first vector search function that a CREATE statement calls. Plain SQLite lacks these functions. */
 export function vectorFunction(definition: string): string | undefined {

@@ -1,3 +1,4 @@
+import { vectorDimensions } from '../../../common/sql/index.ts';
 import { type Affinity, affinityOf, makesNumbers, stringConverter } from './affinity.ts';
 import { arrayAsJson, ELEMENT_WRITERS, withCommas } from './arrays.ts';
 import {
@@ -27,6 +28,7 @@ import {
   type Source,
   unchanged,
 } from './types.ts';
+import { vectorConverter } from './vectors.ts';
 
 /** All that decides how the values of a column are converted. */
 interface Column extends Source, Settings, Habits {
@@ -74,6 +76,9 @@ export function converterFor(
   settings: Settings,
   count: Count,
 ): Converter | OpenChoice {
+  // The rows of a file go through a node, which checks vectors itself.
+  const dimensions = source.isFile ? undefined : vectorDimensions(declaredType);
+  if (dimensions !== undefined) return vectorConverter(source.kind, dimensions);
   if (store === 'text') return stringConverter(declaredType);
   const formats = FORMATS_OF[source.kind] ?? [];
   if (store !== undefined && !formats.includes(placesOf(store) === undefined ? store : 'x100'))

@@ -1,4 +1,9 @@
-import { isVectorDefinition, quoteIdentifier, ROWID_NAMES } from '../../../common/sql/index.ts';
+import {
+  isVectorDefinition,
+  quoteIdentifier,
+  ROWID_NAMES,
+  vectorDimensions,
+} from '../../../common/sql/index.ts';
 import { NestedQuery, type RawConnection, SqlError } from '../nested-query.ts';
 import {
   InvalidVectorIndex,
@@ -6,7 +11,6 @@ import {
   vectorDefinition,
 } from './vector-definition.ts';
 
-const VECTOR_TYPE = /^(?:F32_BLOB|FLOAT32)\s*\(\s*0*([1-9]\d*)\s*\)$/i;
 /** Definitions of the indexes that may be vector indexes. `isVectorDefinition` decides. */
 const CANDIDATES =
   "select sql from main.sqlite_schema where type = 'index' and sql like '%libsql_vector_idx%'";
@@ -30,8 +34,8 @@ export function vectorIndex(database: RawConnection, sql: string): VectorIndex {
   const definition = vectorDefinition(sql);
   const { table, column } = definition;
   const [declared = ''] = NestedQuery.texts(database, TYPE, table, column);
-  const dimensions = Number(VECTOR_TYPE.exec(declared)?.[1]);
-  if (Number.isNaN(dimensions)) {
+  const dimensions = vectorDimensions(declared);
+  if (dimensions === undefined) {
     const remedy = 'declare the column as F32_BLOB(n), where n is the number of dimensions';
     throw new InvalidVectorIndex(`unexpected vector column type: ${declared}; ${remedy}`);
   }
