@@ -1,6 +1,7 @@
 import {
   type BackupFile,
   databaseHandleOf,
+  earlyRefusal,
   type FileLocation,
   sendRestore,
 } from '../../client/index.ts';
@@ -72,6 +73,14 @@ export class EditableCopy {
 
   get pages(): number {
     return this.#file.size() / PAGE_SIZE_BYTES;
+  }
+
+  /** Throws if the leader cannot do what `replace` needs, or does not let this client do it. */
+  async checkReplaceable(database: Database, { signal }: Transfer): Promise<void> {
+    const expectedContent = this.#originalDigest;
+    const request = { database: database.name, replaces: true, signal, expectedContent };
+    const refusal = await earlyRefusal(databaseHandleOf(database), request, this.pages);
+    if (refusal !== undefined && !refusal.retryable) throw refusal;
   }
 
   /** Replaces the database in one transaction. Throws DATABASE_CHANGED if it was written to since the download. */

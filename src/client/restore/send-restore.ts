@@ -85,13 +85,10 @@ export async function sendRestore(
   }
 }
 
-/**
- * Resolves to TX_TOO_LARGE if the leader would refuse to restore a database of this size. Changes nothing. Other
- * failures are left for the restore itself to report.
- */
-export async function sizeRefusal(
+/** Resolves to the error with which a restore of a database of this size would fail at its first step. Changes nothing. */
+export async function earlyRefusal(
   caller: RestoreCaller,
-  request: Pick<RestoreRequest, 'database' | 'replaces' | 'signal'>,
+  request: Pick<RestoreRequest, 'database' | 'replaces' | 'signal' | 'expectedContent'>,
   pages: number,
 ): Promise<QuorateError | undefined> {
   const source = { pages, chunks: () => [] };
@@ -100,8 +97,7 @@ export async function sizeRefusal(
     await restore.begin();
     return undefined;
   } catch (error) {
-    const failure = restore.errorForCaller(error);
-    return failure.code === 'TX_TOO_LARGE' ? failure : undefined;
+    return restore.errorForCaller(error);
   } finally {
     restore.close();
   }

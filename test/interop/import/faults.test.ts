@@ -8,6 +8,7 @@ import { votersAmong } from '../../support/processes/members.ts';
 import { freeAddress } from '../../support/processes/processes.ts';
 import { PROGRAM, Program, startInProcess, startProgram } from '../../support/processes/program.ts';
 import { directoryForTest } from '../../support/temporary-directory.ts';
+import { buildRelease, PREVIOUS_RELEASE } from '../earlier-releases.ts';
 import { postgresProblem } from '../postgres.ts';
 import { gateTo, type Pair, useStage } from './stage.ts';
 
@@ -147,6 +148,20 @@ describe.skipIf(postgresProblem !== undefined)(
       const { code, said } = await pair.run('-s', node.address);
       expect([code, said.match(/--output FILE/g)?.length]).toEqual([1, 2]);
       expect(await counts(db)).toEqual([0, 0, 0]);
+    });
+
+    test('refuses a leader of 0.8.0 before it reads from PostgreSQL', async () => {
+      const pair = await stage.pair(SOURCE, '');
+      const root = directoryForTest('earlier');
+      const { library } = await buildRelease(PREVIOUS_RELEASE, join(root, 'release'));
+      const [dir, address] = [join(root, 'node'), await freeAddress()];
+      await using node = await library.startNode({ dir, address, log: () => undefined });
+      // Reading from PostgreSQL would show that the tables are missing.
+      await node.database(pair.name).execute('create table other (x)');
+      expect(await pair.run('-s', address)).toEqual({
+        code: 1,
+        said: expect.stringContaining('runs Quorate 0.8.0'),
+      });
     });
 
     test('survives the death of the leader', async () => {

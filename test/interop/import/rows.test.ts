@@ -112,6 +112,33 @@ describe.skipIf(postgresProblem !== undefined)(
       expect(await found()).toEqual([[null, 1, 1, 0, 1, 0]]);
     });
 
+    test('a full-text index that no trigger fills is listed', async () => {
+      const { run } = await stage.pair(
+        'create table t (body text)',
+        'create table t (body text); create virtual table search using fts5(body)',
+      );
+      expect((await run()).said).toContain('unchanged, since no trigger fills it: search');
+    });
+
+    test('a vector column gets vectors that its index can search', async () => {
+      const { run, values, psql } = await stage.pair(
+        `create table t (id int primary key, a real[], b jsonb);
+      insert into t values (1, '{1,0.1}', '[1, 0.1]'), (2, '{1e-5,-1}', '[1e-5, -1]'), (3, null, null)`,
+        `create table t (id integer primary key, a F32_BLOB(2), b F32_BLOB(2));
+      create index near on t (libsql_vector_idx(a))`,
+      );
+      expect(await run()).toMatchObject({ code: 0 });
+      expect(await values("select id from t where a = vector32('[1, 0.1]') and b = a")).toEqual([
+        [1],
+      ]);
+      expect(await values("select id from vector_top_k('near', '[0, -1]', 1)")).toEqual([[2]]);
+      psql("update t set a = '{1,2,3}' where id = 3");
+      expect(await run('--replace')).toEqual({
+        code: 1,
+        said: expect.stringMatching(/column a, row with id = 3: .* has 3 dimensions/),
+      });
+    });
+
     test('one message has all open choices, and following it works', async () => {
       const { run, values } = await stage.pair(
         `create table t (a timestamp, b date, c interval, d numeric(9, 2), e int); create table gone (x int); create table full_ (x int);
@@ -206,10 +233,11 @@ describe.skipIf(postgresProblem !== undefined)(
     test('settings of the role change nothing, and a policy hides no rows in silence', async () => {
       const { name, url, values, psql } = await stage.pair(
         `create table t (at timestamptz, b bytea, f float8); insert into t values ('2026-07-01 12:00Z', '\\x00ff', 0.1::float8 + 0.2);
-      create role reader login; grant select on t to reader; alter table t enable row level security;
+      create table a (id serial, x float8); insert into a (x) values ('NaN');
+      create role reader login; grant select on a, t to reader; alter table t enable row level security;
       alter role reader set datestyle = 'German'; alter role reader set bytea_output = 'escape';
       alter role reader set extra_float_digits = -3; alter role reader set timezone = 'Asia/Kathmandu'`,
-        'create table t (at text, b blob, f real)',
+        'create table a (id integer primary key autoincrement, x real); create table t (at text, b blob, f real)',
       );
       const run = () =>
         answerOf([
@@ -221,8 +249,11 @@ describe.skipIf(postgresProblem !== undefined)(
           '--for',
           'sql',
         ]);
-      expect(await run()).toEqual({ code: 1, said: expect.stringContaining('row-level security') });
-      psql('alter role reader bypassrls');
+      // Both refusals come before the first row, which cannot be stored.
+      expect((await run()).said).toMatch(/sequence a_id_seq.*GRANT pg_read_all_data TO role/);
+      psql('grant pg_read_all_data to reader');
+      expect((await run()).said).toMatch(/row-level security.*ALTER ROLE role BYPASSRLS/);
+      psql('alter role reader bypassrls; delete from a');
       expect(await run()).toMatchObject({ code: 0 });
       expect(await values('select at, hex(b), f from t')).toEqual([
         ['2026-07-01T12:00:00.000Z', '00FF', 0.1 + 0.2],

@@ -48,6 +48,8 @@ export class Filling {
     // Foreign keys are checked at the end, so that rows and tables may refer to each other in any order.
     target.execute(`PRAGMA foreign_keys = OFF; PRAGMA cache_size = -${CACHE_KIB}; BEGIN`);
     this.#search = new SearchIndexes(target, this.#tables);
+    for (const name of this.#search.unchanged)
+      notes.add('unchanged, since no trigger fills it', name);
   }
 
   get #tables(): string[] {
@@ -59,22 +61,20 @@ export class Filling {
     const target = this.#target;
     for (const table of this.#tables.toReversed())
       target.execute(`delete from ${quoteIdentifier(table)}`);
-    // A sequence may be refused to a role that can read the rows. That should show before the long work.
-    for (const plan of this.plans) await this.#carrySequences(snapshot, plan);
+    // A role that can lock a table may still be refused its rows or its sequence. That should show before the long work.
+    for (const plan of this.plans) {
+      await snapshot.rows(`${queryOf(plan)} limit 0`);
+      await this.#carrySequences(snapshot, plan);
+    }
     for (const [at, plan] of this.plans.entries()) {
-      const { name, source, columns } = plan;
+      const { name } = plan;
       const { triggered } = this.#search;
       // A trigger may look up other rows for each new one, which without an index takes quadratic time.
       if (triggered.size === 0) this.#indexes.push(...postponeIndexes(target, name));
       const writer = new RowWriter(target, plan, triggered.has(name));
       const place = `${name} (table ${at + 1} of ${this.plans.length})`;
       this.#progress.follow(() => `${place}: ${writer.count.toLocaleString('en-US')} rows`);
-      const selected = columns.map((each) =>
-        each.source.printed(quoteIdentifier(each.source.name)),
-      );
-      await snapshot.scan(`select ${selected} from ${fromClause(source)}`, (row) =>
-        writer.write(row),
-      );
+      await snapshot.scan(queryOf(plan), (row) => writer.write(row));
       this.#checkCount(name, writer.count);
       this.rows += writer.count;
     }
@@ -136,4 +136,9 @@ export class Filling {
       `table ${table}: it has kept ${count} of ${expected} rows, because ON CONFLICT drops those with equal keys`,
     );
   }
+}
+
+function queryOf({ source, columns }: TablePlan): string {
+  const selected = columns.map((each) => each.source.printed(quoteIdentifier(each.source.name)));
+  return `select ${selected} from ${fromClause(source)}`;
 }

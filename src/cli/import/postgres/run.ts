@@ -106,6 +106,8 @@ async function importRows(run: Run): Promise<void> {
   await withDatabase({ ...connection, database: name }, async (database) => {
     const copy = await stoppableStep((signal) => download(run, connection, database, signal));
     try {
+      if (output === undefined)
+        await stoppableStep((signal) => copy.checkReplaceable(database, { signal }));
       const filling = await stoppableStep((signal) => fill(run, database, copy, signal));
       // No signal is handled during this synchronous step. So Ctrl-C ends the process at once, and the copy with it.
       filling.finish();

@@ -42,6 +42,8 @@ export class SearchIndexes {
   readonly triggered = new Set<string>();
   /** The indexes to rebuild when the tables have all their rows. */
   readonly rebuilt: readonly string[];
+  /** The virtual tables that get no rows, such as an index that the application fills itself. */
+  readonly unchanged: readonly string[];
   readonly #target: Target;
 
   constructor(target: Target, tables: readonly string[]) {
@@ -58,6 +60,8 @@ export class SearchIndexes {
       .texts(VIRTUAL_TABLES)
       .flat()
       .filter((name) => !this.rebuilt.includes(name));
+    const all = triggers.flatMap(({ statements }) => statements);
+    this.unchanged = others.filter((index) => !all.some((sql) => writesTo(sql, index)));
     for (const { table, head, statements } of triggers) {
       const kept = statements.filter((sql) => others.some((index) => writesTo(sql, index)));
       if (kept.length === 0) continue;

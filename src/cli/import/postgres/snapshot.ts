@@ -34,6 +34,9 @@ const AS_TEXT = { rowMode: 'array', types: { getTypeParser: () => (text: string)
 /** An `@` after the host means that a password has a character that ends the host. Errors would then show part of it. */
 const UNESCAPED_PASSWORD = /^[^/]*\/\/[^/?#]*[/?#].*@/s;
 
+const NEEDED_RIGHTS =
+  'The role must be able to read all rows and sequences, as after GRANT pg_read_all_data TO role, and ALTER ROLE role BYPASSRLS. To leave a table out, use --omit';
+
 /** A row as PostgreSQL prints it. */
 export type TextRow = readonly (string | null)[];
 
@@ -125,8 +128,7 @@ export class Snapshot {
     const isRefused = cause instanceof DatabaseError && !/^(?:08|57P)/.test(cause.code ?? '');
     if (!isRefused)
       return new ImportRefusal(`the connection to PostgreSQL was lost: ${reasonOf(cause)}`);
-    const remedy =
-      cause.code === '42501' ? '. Connect as a role that may read all rows, or use --omit' : '';
+    const remedy = cause.code === '42501' ? `. ${NEEDED_RIGHTS}` : '';
     return new ImportRefusal(`PostgreSQL reports: ${cause.message}${remedy}`);
   }
 }
