@@ -1,6 +1,6 @@
 import { type CommandInput, UsageError } from '../../settings/index.ts';
 import { type Command, groupedOptions } from '../command.ts';
-import { CONNECTION_OPTIONS } from '../connection-options.ts';
+import { TOKEN_CONNECTION_OPTIONS } from '../connection-options.ts';
 import { FILE_OPTIONS } from './files/options.ts';
 
 const POSTGRES_URL = /^postgres(?:ql)?:\/\//;
@@ -45,7 +45,7 @@ export const importCommand: Command = {
     'A FILE has CSV, JSON Lines or a JSON array, and may be compressed with gzip; - is standard input. Its rows are ' +
     'added to the table in one transaction, which blocks other writers unless you pass --batch.',
   ...groupedOptions([
-    { heading: 'options', options: { ...CONNECTION_OPTIONS, ...VALUE_OPTIONS } },
+    { heading: 'options', options: { ...TOKEN_CONNECTION_OPTIONS, ...VALUE_OPTIONS } },
     { heading: 'from PostgreSQL', options: POSTGRES_OPTIONS },
     { heading: 'from a file', options: TABLE_OPTIONS },
   ]),

@@ -244,6 +244,15 @@ test('the commands take a token from a file or the environment, and suggest comm
   await open('commands', token).execute('CREATE TABLE drift (x)');
   const [, suggested] = /^\$ quorate (.*)$/m.exec((await migrate('verify')).stdout) ?? [];
   expect(await quorateInProcess(suggested.split(' '))).toMatchObject({ code: 0 });
+  const rows = join(project.root, 'rows.csv');
+  writeFileSync(rows, 'x\n1\n2\n');
+  const importing = (...words: string[]) =>
+    quorateInProcess(['import', ...place, '--token-file', file, 'commands', ...words]);
+  expect(await importing(rows, '--table', 'drift', '--batch', '1')).toMatchObject({ code: 0 });
+  expect(await importing('postgres://127.0.0.1/app', '--for', 'sql')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('a token can import only files'),
+  });
   const shell = [
     process.execPath,
     PROGRAM,

@@ -67,6 +67,21 @@ test('one transaction has no time limit while rows arrive', async () => {
   expect(await ended).toEqual({ code: 0, said: 'imported 500 rows into t\n' });
 });
 
+test('input that stalls loses the write lock, and --batch is not the advice', async () => {
+  const db = await open('stalled');
+  const { child, ended } = importing('stalled', '--batch', '20');
+  child.stdin.write(`n\n${'1\n'.repeat(30)}`);
+  const count = async (): Promise<number> => (await db.query('SELECT n FROM t')).length;
+  await expect.poll(count, { timeout: 30_000 }).toBe(20);
+  await sleep(1.5 * TRANSACTION_MS);
+  await db.execute('INSERT INTO t VALUES (2)');
+  child.stdin.end('1\n');
+  const advice =
+    /smaller --batch\. If the input pauses, save it to a file first;.* --from-line 22\n/;
+  expect(await ended).toEqual({ code: 1, said: expect.stringMatching(advice) });
+  expect(await count()).toBe(21);
+});
+
 test('Ctrl-C stops an import that waits for rows, and says where to continue', async () => {
   const db = await open('stopped');
   const { child, ended } = importing('stopped', '--batch', '20');

@@ -12,6 +12,7 @@ import {
 } from '../values/index.ts';
 import { parseBlobLiteral } from '../values/literals.ts';
 import { exactNumber, looksLikeNumber } from '../values/numbers.ts';
+import { looksLikeTime } from '../values/times.ts';
 import { refuse } from '../values/types.ts';
 import type { FileImport } from './options.ts';
 import { type Cell, EMPTY_STRING } from './rows.ts';
@@ -41,7 +42,6 @@ const DECIMAL_COMMA =
 const THOUSANDS = /^\s*[-+]?[1-9]\d{0,2}\.\d{3}\s*$/;
 /** Most cells of an integer column are like this, and need none of the checks below. */
 const SHORT_INTEGER = /^\d{1,15}$/;
-const DAY = /^\d{4}-\d\d-\d\d/;
 
 export function cellConverter(
   type: string,
@@ -75,11 +75,11 @@ function textConverter(convert: Converter, kind: Kind, hasDecimalComma: boolean)
   return (text) => {
     if (kind === 'integer' && SHORT_INTEGER.test(text)) return Number(text);
     if (hasDecimalComma) {
-      if (!DECIMAL_COMMA.test(text)) return notNumber(text, convert, 'like -1.234,5');
+      if (!DECIMAL_COMMA.test(text)) return notNumber(text, kind, convert, 'like -1.234,5');
       return convert(text.replace(/[^\de,+-]/gi, '').replace(',', '.'));
     }
     if (!looksLikeNumber(text))
-      return notNumber(text, convert, 'like -1234.5, or pass --decimal-comma for 1.234,5');
+      return notNumber(text, kind, convert, 'like -1234.5, or pass --decimal-comma for 1.234,5');
     if (kind === 'integer' && text.includes('.') && THOUSANDS.test(text)) {
       refuse(
         'may have a thousands separator. If so, pass --decimal-comma, and otherwise --store COLUMN=real',
@@ -90,12 +90,17 @@ function textConverter(convert: Converter, kind: Kind, hasDecimalComma: boolean)
 }
 
 /** Converts what else a numeric column accepts. A vector's column, such as FLOAT32(3), has a numeric type too. */
-function notNumber(text: string, convert: Converter, notation: string): NonNullable<Value> {
+function notNumber(
+  text: string,
+  kind: Kind,
+  convert: Converter,
+  notation: string,
+): NonNullable<Value> {
   const value = NUMBER_WORDS.get(foldCase(text.trim())) ?? parseBlobLiteral(text);
   if (value === 0 || value === 1) return convert(String(value));
   if (value !== undefined) return value;
-  // The converter refuses a time, with advice of its own.
-  if (DAY.test(text)) return convert(text);
+  // The converter of an integer column refuses a time, with advice of its own.
+  if (kind === 'integer' && looksLikeTime(text)) return convert(text);
   return refuse(
     `is not a number. Write numbers ${notation}. To store this value as NULL, name it with --null. To store strings, pass --store COLUMN=text`,
   );

@@ -134,12 +134,17 @@ function onlyOne(samples: readonly Sample[], from: number): Sample | undefined {
   );
 }
 
-/** Takes the columns of a new table from the first row. Throws CSV_HEADER if that may be a title. */
-export function layoutForNewTable({ samples, skipped }: Samples): Layout {
+/** Takes the columns of a new table from the first row. Throws CSV_HEADER if that may be a title, or is data. */
+export function layoutForNewTable({ samples, skipped }: Samples, hasHeader: boolean): Layout {
   const sample = sampleByFirstRow(samples, skipped);
   const [header, ...rows] = dataOf(sample, skipped);
   if (header === undefined)
     throw sample.error ?? ambiguous('line 1: the file has neither a header nor any rows');
+  if (!hasHeader) {
+    throw ambiguous(
+      `line ${header.line} would name the columns of a new table, but --skip 0 says that it is data. Create the table first, or leave out --skip 0 if that line is a header`,
+    );
+  }
   const leadingRows = sample.rows.indexOf(header) + 1;
   const named = filledCells(header).length;
   const refuseTitle = (width: number, otherwise: string): never => {

@@ -16,7 +16,7 @@ export async function openCsv(
   const samples = await samplesOf(text, file);
   const isNew = table.length === 0;
   const layout = isNew
-    ? layoutForNewTable(samples)
+    ? layoutForNewTable(samples, file.skip !== 0)
     : layoutForTable(samples, table, file.skip !== undefined);
   return new CsvRows(text, file, layout, isNew);
 }

@@ -154,6 +154,13 @@ function withFile(
   if (!(error instanceof QuorateError)) return unreadable(name, error);
   if (error instanceof UndecodableFile || error instanceof UsageError) return error;
   const place = /^(?:at )?line \d/.test(error.message) ? `${name} ` : `${name}: `;
-  const remedy = TOO_MUCH.test(error.message) ? '. To commit in smaller parts, use --batch' : '';
+  const remedy = TOO_MUCH.test(error.message) ? remedyForTooMuch(file) : '';
   return new QuorateError(error.code, place + error.message + remedy, { outcome, cause: error });
+}
+
+/** A batch stays open while it waits for rows, so no size of batch helps with a pipe that stalls. */
+function remedyForTooMuch({ batchRows, path }: FileImport): string {
+  const option = batchRows === undefined ? '--batch' : 'a smaller --batch';
+  const pause = path === STANDARD_INPUT ? '. If the input pauses, save it to a file first' : '';
+  return `. To commit in smaller parts, use ${option}${pause}`;
 }

@@ -92,7 +92,7 @@ test.skipIf(!hasSqlite3)('new and existing tables get the same values as in sqli
     writeFileSync(path, lines.join(''));
     const shown = names.map((column) => `typeof(${column}), hex(${column})`);
     const script = `${isNew ? '' : creation(name, table)}
-.import --csv --skip ${isNew ? 0 : 1} "${path}" ${name}\nSELECT ${shown} FROM ${name};\n`;
+.import --csv ${isNew ? '' : '--skip 1'} "${path}" ${name}\nSELECT ${shown} FROM ${name};\n`;
     const text = execFileSync('sqlite3', [':memory:'], { input: script, encoding: 'utf8' });
     expect(await world.run('app', script)).toEqual({ text, error: '' });
   };

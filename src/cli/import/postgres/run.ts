@@ -101,6 +101,8 @@ async function importRows(run: Run): Promise<void> {
   const [name] = input.positionals;
   const output = input.parsed('output', outputOf);
   const connection = connectionOf(input);
+  if (connection.token !== undefined)
+    throw new UsageError('a token can import only files. For PostgreSQL, pass --cert and --key');
   // This fails at once if the file exists, or cannot be written.
   await (await output?.create())?.discard();
   await withDatabase({ ...connection, database: name }, async (database) => {

@@ -8,7 +8,14 @@ import {
   parseBoolean,
   parseBytes,
 } from './literals.ts';
-import { exactNumber, exactReal, looksLikeNumber, nearestReal, scaledInteger } from './numbers.ts';
+import {
+  exactNumber,
+  exactReal,
+  hasFraction,
+  looksLikeNumber,
+  nearestReal,
+  scaledInteger,
+} from './numbers.ts';
 import {
   type Format,
   type Habits,
@@ -123,7 +130,10 @@ export function converterFor(
 
 function forBooleans({ affinity }: Column): Converter {
   const convert = (text: string): number =>
-    parseBoolean(text) ?? refuse('is not true, false, t, f, 1 or 0');
+    parseBoolean(text) ??
+    refuse(
+      `is not true, false, t, f, 1 or 0. To store it as NULL, name it with --null. To keep it, use --store COLUMN=${looksLikeNumber(text) ? 'real' : 'text'}`,
+    );
   return affinity === 'text' ? (text) => String(convert(text)) : convert;
 }
 
@@ -152,7 +162,14 @@ function forNumbers(column: Column): Converter | OpenChoice {
 
 /** STRICT tables and Drizzle declare booleans and times as INTEGER too. */
 function integerOfFile(text: string): number | bigint {
-  if (looksLikeNumber(text)) return scaledInteger(text, 0);
+  if (looksLikeNumber(text)) {
+    if (hasFraction(text)) {
+      refuse(
+        'is not a whole number. To keep it, use --store COLUMN=real. To store cents, use --store COLUMN=x100',
+      );
+    }
+    return scaledInteger(text, 0);
+  }
   if (looksLikeTime(text))
     refuse('is a time, but the column holds integers. Choose with --store COLUMN=ms|seconds');
   return parseBoolean(text) ?? refuse('is not a number');

@@ -30,6 +30,10 @@ function parseDecimal(text: string): Decimal {
   return { sign: sign === '-' ? sign : '', digits: all.slice(0, end), power };
 }
 
+export function hasFraction(text: string): boolean {
+  return placesIfShort(text) !== 0 && parseDecimal(text).power < 0;
+}
+
 /** Returns the decimal places of a short, plain number such as -19.90, and -1 for every other string. */
 function placesIfShort(text: string): number {
   const { length } = text;

@@ -370,6 +370,24 @@ test('a point that may separate thousands is refused in an integer column', asyn
   expect(meant.text).toBe('1|a|1234\n2|b|7\n0\n');
 });
 
+test.each<[string, string]>([
+  ['integer', '1.5'],
+  ['boolean', '-1'],
+  ['boolean', 'unknown'],
+  ['NUM', '2024-01-02'],
+  ['real', '2024-01-02 03:04:05'],
+])('the first --store that is advised for %s keeps the value %s', async (type, cell) => {
+  const table = `create table item(id integer primary key, name ${type}, price real);`;
+  const content = `id,name\n1,${cell}\n`;
+  const [advice] = /--store item\.name=\w+/.exec((await load(content, '', table)).error) ?? [];
+  expect(await load(content, advice, table)).toEqual({ text: `1|${cell}|\n0\n`, error: '' });
+});
+
+test('--skip 0 does not lose the first row as the header of a new table', async () => {
+  expect((await load('1,a,2\n', '--skip 0', '')).error).toContain('Create the table first');
+  expect((await load('1,a,2\n', '--skip 0')).text).toBe('1|a|2.0\n0\n');
+});
+
 test('missing cells become NULL and are reported', async () => {
   expect(await load('id,name,price\n1,a\n2\n')).toEqual({ text: '1|a|\n2||\n0\n', error: '' });
   expect(notes).toEqual([`${path}: stored NULL for the missing cells at the end of 2 rows`]);
