@@ -278,6 +278,16 @@ describe('with writing enabled', () => {
     expect((await write(sql)).error).toContain(message);
   });
 
+  test('a write with a placeholder is refused before anything runs', async () => {
+    await write("create table bound (a); insert into bound values ('why?') -- really?");
+    for (const placeholder of ['?', ':a', '$1']) {
+      const sql = `insert into bound values (1); update bound set a = ${placeholder}`;
+      expect((await write(sql)).error).toContain('has a placeholder');
+      expect((await post({ sql, isPlan: true })).error).toBeUndefined();
+    }
+    expect((await write('select a from bound')).statements[0].rows).toEqual([['why?']]);
+  });
+
   test('local data is never written', async () => {
     const question = { database: 'app', sql: 'create table local (a)', mayWrite: true };
     const { json } = await writing.post('/dashboard/api/local-sql', question, key);

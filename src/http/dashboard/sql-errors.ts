@@ -7,6 +7,10 @@ import type { JsonRequest } from '../json-request.ts';
 export const LEFT_OPEN =
   'the transaction was rolled back, because the SQL left it open: end it with COMMIT';
 
+/** The dashboard itself offers such SQL: its list of slow statements has `?` in place of every value. */
+export const HAS_PLACEHOLDER =
+  'nothing was run, because a write has a placeholder such as ?, which would be NULL: replace it with a value';
+
 /**
  * Messages for the editor, by error code. The usual ones suggest APIs that it lacks, or guess at an outcome that the
  * report states exactly.

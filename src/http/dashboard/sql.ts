@@ -7,7 +7,7 @@ import {
   type StatementResult,
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { classify, splitStatements } from '../../common/sql/index.ts';
+import { classify, placeholdersOf, splitStatements } from '../../common/sql/index.ts';
 import type { SqlReport, StatementReport, StopReport } from '../../dashboard/public.ts';
 import { reading } from '../hrana/read-only.ts';
 import { SqlStream, type StatementLimits } from '../hrana/stream.ts';
@@ -16,7 +16,7 @@ import type { JsonRequest } from '../json-request.ts';
 import { type Call, mayChange } from './dashboard-call.ts';
 import { Outcomes } from './outcomes.ts';
 import { ShownRows } from './shown-rows.ts';
-import { errorText, LEFT_OPEN, refusalOfWrite } from './sql-errors.ts';
+import { errorText, HAS_PLACEHOLDER, LEFT_OPEN, refusalOfWrite } from './sql-errors.ts';
 import { SqlRuns } from './sql-runs.ts';
 
 /** Maximum length of all results together, in JSON characters. */
@@ -87,6 +87,8 @@ async function write(
 ): Promise<SqlReport> {
   const texts = splitStatements(request.text('sql'));
   if (texts.every(isPlainRead)) return await read(request, context, signal, false);
+  if (texts.some((sql) => changesData(sql) && placeholdersOf(sql).count > 0))
+    return { statements: [], error: HAS_PLACEHOLDER };
   const { client, tenant, certificate } = request.caller;
   const caller = { client, tenant, certificate, database: request.database };
   const stream = new SqlStream(context, caller, false);
