@@ -5,7 +5,7 @@ import {
   closeBracketsKeymap,
   completionKeymap,
 } from '@codemirror/autocomplete';
-import { defaultKeymap, history, historyKeymap } from '@codemirror/commands';
+import { defaultKeymap, history, historyKeymap, isolateHistory } from '@codemirror/commands';
 import { SQLite, type SQLNamespace, sql } from '@codemirror/lang-sql';
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from '@codemirror/language';
 import { Annotation, Compartment, EditorState, Transaction } from '@codemirror/state';
@@ -107,11 +107,20 @@ export class SqlEditor {
 
   /** Replaces the text, which the user cannot undo. If it is the same, the selection stays. */
   set text(text: string) {
+    this.#load(text, Transaction.addToHistory.of(false));
+  }
+
+  /** Replaces the text, so that Undo brings the present one back. */
+  replaceUndoably(text: string): void {
+    this.#load(text, isolateHistory.of('full'));
+  }
+
+  #load(text: string, inHistory: Annotation<unknown>): void {
     if (text === this.text) return;
     this.#view.dispatch({
       changes: { from: 0, to: this.#view.state.doc.length, insert: text },
       selection: { anchor: 0 },
-      annotations: [LOADED.of(true), Transaction.addToHistory.of(false)],
+      annotations: [LOADED.of(true), inHistory],
     });
   }
 

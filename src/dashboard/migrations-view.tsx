@@ -6,7 +6,7 @@ import type { ClusterReport, InstanceReport, MigrationsReport, ProblemReport } f
 import { type Column, Table } from './table.tsx';
 import { unkeyedList } from './unkeyed-list.ts';
 import { useCall } from './use-call.ts';
-import { chosenDatabase, type ViewProps } from './view.ts';
+import { chosenDatabase, reachesLeader, type ViewProps } from './view.ts';
 
 const PAUSE_MS = 3_000;
 
@@ -51,8 +51,8 @@ interface MigrationsProps {
   readonly database: string;
 }
 
-function Migrations({ cluster: { members }, database }: MigrationsProps) {
-  const isLocal = !members.some(({ leader }) => leader);
+function Migrations({ cluster, database }: MigrationsProps) {
+  const isLocal = !reachesLeader(cluster);
   const name = isLocal ? 'local-migrations' : 'migrations';
   const state = useCall<Namespaces>(name, { database }, { pauseMs: PAUSE_MS });
   const namespaces = state.value?.namespaces;
@@ -72,20 +72,29 @@ function Migrations({ cluster: { members }, database }: MigrationsProps) {
         </p>
       )}
       {namespaces?.map((report) => (
-        <NamespacePanel key={report.namespace} report={report} />
+        <NamespacePanel key={report.namespace} database={database} report={report} />
       ))}
     </>
   );
 }
 
-function NamespacePanel({ report }: { readonly report: MigrationsReport }) {
+interface PanelProps {
+  readonly database: string;
+  readonly report: MigrationsReport;
+}
+
+function NamespacePanel({ database, report }: PanelProps) {
   const { namespace, version, newestVersion, floor, phase, next } = report;
   const { problems, progress, controls, instances, hiddenInstances, applied } = report;
   return (
     <section class="panel migrations">
       <header>
-        <h2>{namespace}</h2>
+        <h2>{database}</h2>
         <dl>
+          <div>
+            <dt>Namespace</dt>
+            <dd>{namespace}</dd>
+          </div>
           <div>
             <dt>Version</dt>
             <dd>

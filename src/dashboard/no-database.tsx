@@ -1,4 +1,5 @@
 import type { ClusterReport } from './public.ts';
+import { reachesLeader } from './view.ts';
 
 interface Props {
   readonly cluster: ClusterReport;
@@ -7,10 +8,10 @@ interface Props {
 }
 
 /** Says that a database is missing. SQL would see an empty one under any name. */
-export function NoDatabase({ cluster: { members }, name }: Props) {
+export function NoDatabase({ cluster, name }: Props) {
   const which = name === undefined ? '' : ` named ${name}`;
   // Only the leader is sure to have every database.
-  if (!members.some(({ leader, answers }) => leader && answers)) {
+  if (!reachesLeader(cluster)) {
     return (
       <p class="panel quiet empty">
         No database{which} was found, but the list may be incomplete, because no leader answers.

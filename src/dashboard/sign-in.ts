@@ -1,4 +1,5 @@
 import { type CallError, call } from './call.ts';
+import { tabStorage } from './tab-storage.ts';
 import { keepToken } from './token.ts';
 
 /** The end of a sign-in link, as `quorate dashboard` prints it. */
@@ -35,6 +36,6 @@ export function signInReason(failure: CallError | undefined): string | undefined
 
 /** Forgets the token and whatever else the tab has kept, such as SQL, and loads the page anew. */
 export function signOut(): void {
-  sessionStorage.clear();
+  tabStorage.clear();
   location.replace(location.pathname);
 }

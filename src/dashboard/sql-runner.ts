@@ -1,8 +1,9 @@
 import { CallError, call } from './call.ts';
 import type { SqlQuestion, SqlReport, StopReport } from './public.ts';
+import { tabStorage } from './tab-storage.ts';
 
-/** sessionStorage key of a run that may write, until the node has reported on it. It survives a reload. */
-const UNREPORTED = 'quorate-sql-run';
+/** Storage key of a run that may write, until the node has reported on it. It survives a reload. */
+const UNREPORTED = 'run';
 /** A write that is asked for again within this time comes from a double click, or a key that is pressed twice or held. */
 const REPEAT_MS = 1_000;
 
@@ -13,6 +14,9 @@ export type Run = { readonly question: SqlQuestion } & (
   /** 'lost': the node could not tell what was committed, and the report says so. */
   | { readonly state: 'ended' | 'lost'; readonly report: SqlReport }
 );
+
+/** Why SQL was not run: another run is in progress, or the same write has just run. */
+export type Refusal = 'busy' | 'repeat';
 
 export function isInProgress(run: Run | undefined): boolean {
   return run?.state === 'running' || run?.state === 'stopping';
@@ -45,14 +49,15 @@ class SqlRunner {
     };
   }
 
-  /** Returns false, and runs nothing, if a run is in progress or this would repeat a write by accident. */
-  start(asked: Omit<SqlQuestion, 'id'>, isLocal: boolean): boolean {
+  /** Starts a run, or returns why it does not. */
+  start(asked: Omit<SqlQuestion, 'id'>, isLocal: boolean): Refusal | undefined {
     const isRepeat = Date.now() - this.#askedAt < REPEAT_MS && this.#hasWritten(asked);
     this.#askedAt = Date.now();
-    if (isRepeat || isInProgress(this.#run)) return false;
+    if (isInProgress(this.#run)) return 'busy';
+    if (isRepeat) return 'repeat';
     const id = crypto.getRandomValues(new Uint32Array(4)).join('-');
     void this.#perform({ ...asked, id, mayWrite: asked.mayWrite && !isLocal }, isLocal);
-    return true;
+    return undefined;
   }
 
   cancel(): void {
@@ -61,8 +66,8 @@ class SqlRunner {
 
   /** Asks the node about a run whose outcome is unknown, also one from before a reload. */
   askAgain(): void {
-    const kept = sessionStorage.getItem(UNREPORTED);
-    if (kept === null) return;
+    const kept = tabStorage.get(UNREPORTED);
+    if (kept === undefined) return;
     void this.#stop(JSON.parse(kept), new CallError('the answer of the node was lost'));
   }
 
@@ -78,7 +83,7 @@ class SqlRunner {
     this.#abort = new AbortController();
     this.#show({ question, state: 'running', since: Date.now() });
     try {
-      if (question.mayWrite) sessionStorage.setItem(UNREPORTED, JSON.stringify(question));
+      if (question.mayWrite) tabStorage.set(UNREPORTED, JSON.stringify(question));
       const name = isLocal ? 'local-sql' : 'sql';
       this.#end(question, await call<SqlReport>(name, question, this.#abort.signal));
     } catch (error) {
@@ -106,7 +111,7 @@ class SqlRunner {
   }
 
   #end(question: SqlQuestion, report: SqlReport): void {
-    sessionStorage.removeItem(UNREPORTED);
+    tabStorage.delete(UNREPORTED);
     this.#show({ question, state: 'ended', report });
   }
 

@@ -3,32 +3,49 @@ import type { SqlEditor } from './editor.ts';
 import { NoDatabase } from './no-database.tsx';
 import type { TablesReport } from './public.ts';
 import { RunResult } from './run-result.tsx';
-import { isInProgress, sqlRunner } from './sql-runner.ts';
+import { isInProgress, type Refusal, sqlRunner } from './sql-runner.ts';
+import { tabStorage } from './tab-storage.ts';
 import { useCall } from './use-call.ts';
-import { chosenDatabase, isFollowed, linkTo, type ViewProps, valueIn } from './view.ts';
+import {
+  chosenDatabase,
+  isFollowed,
+  linkTo,
+  reachesLeader,
+  type ViewProps,
+  valueIn,
+} from './view.ts';
 
 /** Maximum number of databases in the drop-down list. The one chosen on the Data page is always included. */
 const OFFERED_MAX = 200;
 const DEFAULT_SQL = 'SELECT name, type FROM sqlite_schema ORDER BY name;';
 
-/** Each database has its own draft, so SQL moves to another database only if the user chooses that in the editor. */
+const REFUSALS: Readonly<Record<Refusal, string>> = {
+  busy: 'No second run was started, because the one below was still in progress.',
+  repeat: 'This write has just run, so it was not repeated. To repeat it, wait a second first.',
+};
+
+/** Each database has its own draft, so SQL that was written for one never appears under another. */
 function draftKey(database: string): string {
-  return `quorate-sql:${database}`;
+  return `sql ${database}`;
 }
 
 function draftOf(database: string): string {
-  return sessionStorage.getItem(draftKey(database)) ?? DEFAULT_SQL;
+  return tabStorage.get(draftKey(database)) ?? DEFAULT_SQL;
 }
 
-/** Makes `text` the draft of a database, and points the URL at it, so that Reload and Back return to both. */
-function keepDraft(database: string, text: string): void {
-  sessionStorage.setItem(draftKey(database), text);
+/** Points the URL at the draft of a database, so that Reload and Back return to it. */
+function openDraft(database: string): void {
   const link = linkTo('sql', { database });
   if (location.hash !== link) location.replace(link);
 }
 
+function keepDraft(database: string, text: string): void {
+  tabStorage.set(draftKey(database), text);
+  openDraft(database);
+}
+
 export function SqlView({ cluster, hash }: ViewProps) {
-  const { databases, members, canWrite } = cluster;
+  const { databases, canWrite } = cluster;
   const database = chosenDatabase(hash, databases) ?? 'app';
   const container = useRef<HTMLDivElement>(null);
   const [editor, setEditor] = useState<SqlEditor>();
@@ -36,16 +53,15 @@ export function SqlView({ cluster, hash }: ViewProps) {
   const [isLocal, setLocal] = useState(false);
   /** Whether the editor's SQL came from a link, and the user has neither edited nor run it. */
   const [isFromLink, setFromLink] = useState(false);
+  const [refusal, setRefusal] = useState<Refusal>();
   const [run, setRun] = useState(sqlRunner.run);
   useEffect(() => sqlRunner.watch(setRun), []);
 
   const start = ({ isPlan = false, mayWrite = false }): void => {
     const asked = { database, sql: editor?.wanted ?? '', isPlan, mayWrite: mayWrite && canWrite };
-    if (sqlRunner.start(asked, isLocal)) setFromLink(false);
-  };
-  const choose = (name: string): void => {
-    const text = editor?.text ?? DEFAULT_SQL;
-    keepDraft(name, text === DEFAULT_SQL ? draftOf(name) : text);
+    const refused = sqlRunner.start(asked, isLocal);
+    setRefusal(refused);
+    if (refused === undefined) setFromLink(false);
   };
   const latest = useRef({ database, start });
   latest.current = { database, start };
@@ -72,7 +88,9 @@ export function SqlView({ cluster, hash }: ViewProps) {
   // This is a layout effect, so that there is no moment at which the editor has the SQL of another database.
   useLayoutEffect(() => {
     if (editor === undefined) return;
-    editor.text = linked ?? draftOf(database);
+    editor.text = draftOf(database);
+    if (linked !== undefined) editor.replaceUndoably(linked);
+    setRefusal(undefined);
     setFromLink(linked !== undefined);
     if (linked !== undefined && isFollowed(linked)) latest.current.start({ isPlan: wantsPlan });
   }, [editor, database, linked, wantsPlan]);
@@ -102,7 +120,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
           <button type="button" disabled={isBusy} onClick={() => start({ isPlan: true })}>
             Plan
           </button>
-          <DatabaseSelect databases={databases} chosen={database} choose={choose} />
+          <DatabaseSelect databases={databases} chosen={database} />
           <label title="Read this node's own data. This works without a leader, but the data may be slightly stale">
             <input
               type="checkbox"
@@ -119,10 +137,15 @@ export function SqlView({ cluster, hash }: ViewProps) {
           The editor could not be loaded from the node. Reload the page.
         </p>
       )}
-      {!isLocal && !members.some(({ leader }) => leader) && (
+      {!isLocal && !reachesLeader(cluster) && (
         <p class="notice">
           This node reaches no leader, so SQL waits for one. Choose <b>local data</b> to query the
           node's own data, which may be stale.
+        </p>
+      )}
+      {refusal !== undefined && (
+        <p class="notice" role="status">
+          {REFUSALS[refusal]}
         </p>
       )}
       {isFromLink && (
@@ -139,17 +162,16 @@ export function SqlView({ cluster, hash }: ViewProps) {
 interface SelectProps {
   readonly databases: readonly string[];
   readonly chosen: string;
-  readonly choose: (name: string) => void;
 }
 
-function DatabaseSelect({ databases, chosen, choose }: SelectProps) {
+function DatabaseSelect({ databases, chosen }: SelectProps) {
   return (
     <label>
       <span class="wide-only">Database </span>
       <select
         aria-label="Database"
         value={chosen}
-        onChange={({ currentTarget }) => choose(currentTarget.value)}
+        onChange={({ currentTarget }) => openDraft(currentTarget.value)}
       >
         {[...new Set([...databases.slice(0, OFFERED_MAX), chosen])].map((name) => (
           <option key={name} value={name}>

@@ -1,19 +1,15 @@
-/**
- * Returns the sessionStorage key of the access token. That storage survives a reload, and other tabs cannot read it.
- * The key contains the path, because a proxy may serve several clusters under one origin.
- */
-function storageKey(): string {
-  return `quorate-token ${new URL('.', location.href).pathname}`;
-}
+import { tabStorage } from './tab-storage.ts';
+
+const TOKEN = 'token';
 
 export function keptToken(): string | undefined {
-  return sessionStorage.getItem(storageKey()) ?? undefined;
+  return tabStorage.get(TOKEN);
 }
 
 export function keepToken(token: string): void {
-  sessionStorage.setItem(storageKey(), token);
+  tabStorage.set(TOKEN, token);
 }
 
 export function forgetToken(): void {
-  sessionStorage.removeItem(storageKey());
+  tabStorage.delete(TOKEN);
 }

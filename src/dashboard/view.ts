@@ -1,5 +1,6 @@
 import type { Live } from './live.ts';
 import type { ClusterReport } from './public.ts';
+import { tabStorage } from './tab-storage.ts';
 
 export interface ViewProps {
   readonly live: Live;
@@ -8,15 +9,20 @@ export interface ViewProps {
   readonly hash: string;
 }
 
-const DATABASE = 'quorate-database';
+/** Whether the node that serves the page reaches a leader. */
+export function reachesLeader({ members }: ClusterReport): boolean {
+  return members.some(({ leader, answers }) => leader && answers);
+}
+
+const DATABASE = 'database';
 
 /**
  * Returns the chosen database, on every view. The URL names it, so a view changes it only by changing the URL. A URL
  * that names none keeps the database that was shown last, whatever happens to the list of databases.
  */
 export function chosenDatabase(hash: string, databases: readonly string[]): string | undefined {
-  const chosen = valueIn(hash, 'database') || sessionStorage.getItem(DATABASE) || databases.at(0);
-  if (chosen !== undefined) sessionStorage.setItem(DATABASE, chosen);
+  const chosen = valueIn(hash, 'database') || tabStorage.get(DATABASE) || databases.at(0);
+  if (chosen !== undefined) tabStorage.set(DATABASE, chosen);
   return chosen;
 }
 

@@ -145,9 +145,12 @@ describe.skipIf(CHROMIUM === undefined)('signing in', () => {
     await page.getByRole('cell', { name: '42' }).waitFor();
   });
 
-  test('a token is not sent to a cluster at another path of the same proxy', async () => {
+  test('neither token nor SQL passes to a cluster at another path of the same proxy', async () => {
     await page.goto(`${proxyUrl}/production/dashboard/`);
     await seeForm('an access token is required');
+    await tab.signIn('secret');
+    await tab.open('SQL');
+    await page.getByRole('textbox', { name: 'SQL' }).getByText('sqlite_schema').waitFor();
   });
 
   test('a client certificate needs no token', async () => {

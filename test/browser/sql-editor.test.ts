@@ -124,6 +124,24 @@ describe.skipIf(CHROMIUM === undefined)('the SQL editor', () => {
     await keepInBothThemes('missing-database');
   });
 
+  test('keeps the SQL of each database when another one is chosen', async () => {
+    await tab.type('SELECT 1 + 1');
+    await choice().selectOption('shop');
+    await expect.poll(editorText).toContain('sqlite_schema');
+    await tab.type('DELETE FROM notes');
+    await choice().selectOption('app');
+    await expect.poll(editorText).toBe('SELECT 1 + 1');
+    await choice().selectOption('shop');
+    await expect.poll(editorText).toBe('DELETE FROM notes');
+  });
+
+  test('brings back the SQL that a click on a table has replaced', async () => {
+    await tab.type('SELECT 1 + 1');
+    await openTable('app', 'notes');
+    await page.keyboard.press('Control+Z');
+    await expect.poll(editorText).toBe('SELECT 1 + 1');
+  });
+
   test('keeps edited SQL through Reload and Back', async () => {
     await openTable('shop', 'notes');
     await tab.type('SELECT 1 + 1');
@@ -188,6 +206,8 @@ describe.skipIf(CHROMIUM === undefined)('the SQL editor', () => {
     await blocker.execute('UPDATE notes SET text = text');
     await run(`${INSERT}; ${INSERT}`);
     await shows('Running for');
+    await page.getByRole('textbox', { name: 'SQL' }).press('Control+Enter');
+    await shows('No second run was started');
     await tab.open('Cluster');
     await page.locator('.member').first().waitFor();
     await blocker.rollback();
@@ -216,6 +236,7 @@ describe.skipIf(CHROMIUM === undefined)('the SQL editor', () => {
     await tab.button('Run').dblclick();
     await shows('1 row changed');
     await tab.button('Run').click();
+    await shows('it was not repeated');
     await run(`${INSERT} RETURNING 'by key'`, 'Plan');
     await shows('no query plan');
     await page.getByRole('textbox', { name: 'SQL' }).click();
