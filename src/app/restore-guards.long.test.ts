@@ -101,7 +101,7 @@ describe.skipIf(!hasSqlite3)('a file of another program', () => {
   test('is refused if a value could not be read afterwards', async () => {
     const db = node.database('too-large');
     await expect(db.restore(fileWith(10, LIMITS.valueBytes + 1))).rejects.toThrow(
-      /has a row of 64.* MiB in scan, but/,
+      /has a row of 64.* MiB in scan, which is too large/,
     );
     expect(await node.cluster.databases('too-large')).toEqual([]);
   });

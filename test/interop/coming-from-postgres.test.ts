@@ -89,6 +89,7 @@ describe.skipIf(postgresProblem !== undefined)(
       for (const { code, stderr } of [
         await quorate('shell', 'dump', `.read ${file}`),
         await quorate('restore', '--only', 'dump', file),
+        await quorate('import', 'dump', file, '--table', 't'),
       ]) {
         expect(stderr).toContain('quorate import DATABASE postgres://');
         expect(code).toBe(1);

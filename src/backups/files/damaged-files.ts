@@ -19,7 +19,7 @@ export async function refuseDamage(
     if (largeRow !== undefined) {
       throw new QuorateError(
         'NOT_A_DATABASE',
-        `${path} has a row of ${sizeText(largeRow.bytes)} in ${largeRow.table}, but Quorate cannot read a value or write a row above ${sizeText(LIMITS.valueBytes)}. Split or remove such values in a copy of the file, and restore that copy`,
+        `${path} has a row of ${sizeText(largeRow.bytes)} in ${largeRow.table}, which is too large: Quorate cannot read a value or write a row above ${sizeText(LIMITS.valueBytes)}. Split or remove such values in a copy of the file, and restore that copy`,
       );
     }
     if (problem !== undefined) {

@@ -10,7 +10,7 @@ import {
   viewOf,
 } from '../../common/base/index.ts';
 import { isPlaceholderContent, keyIdIn } from '../../common/platform/index.ts';
-import { PG_DUMP_ADVICE } from '../../common/sql/index.ts';
+import { PG_DUMP_ADVICE, PG_DUMP_TITLE } from '../../common/sql/index.ts';
 import type { InitialDatabase } from '../../core/node/index.ts';
 import {
   headerPages,
@@ -22,7 +22,6 @@ import {
 import { fileKind } from './file-kind.ts';
 
 const CHUNK_PAGES = 64;
-const PG_DUMP_TITLE = /^--\r?\n-- PostgreSQL database (?:cluster )?dump/;
 const HEADER_BYTES = 100;
 const WAL = 2;
 const UTF8 = 1;

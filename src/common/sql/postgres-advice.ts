@@ -10,6 +10,8 @@ const ROW_LOCK =
 const TRUNCATE =
   'write DELETE FROM table. Unlike TRUNCATE, that runs DELETE triggers and ON DELETE actions, so it can change other tables';
 
+/** How a file in pg_dump's plain format begins. */
+export const PG_DUMP_TITLE = /^--\r?\n-- PostgreSQL database (?:cluster )?dump/;
 /** What to do with a file that pg_dump has written. */
 export const PG_DUMP_ADVICE =
   'Quorate cannot load the output of pg_dump. Copy from a running PostgreSQL server instead: quorate import DATABASE postgres://… --for TOOL';

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 import type { DatabaseConnection } from '../../../client/index.ts';
 import { printable, QuorateError } from '../../../common/base/index.ts';
+import { PG_DUMP_ADVICE, PG_DUMP_TITLE } from '../../../common/sql/index.ts';
 import { UsageError } from '../../../settings/index.ts';
 import { UndecodableFile } from '../../loading/encoding.ts';
 import {
@@ -68,7 +69,8 @@ async function store(
   { connection, progress, signal }: ImportContext,
 ): Promise<string[]> {
   // Reading begins at once, since a stream that nobody reads has no listener for its errors.
-  await text.head(1);
+  if (PG_DUMP_TITLE.test(await text.head(1)))
+    throw new UndecodableFile(`${nameOf(file)} is neither CSV nor JSON. ${PG_DUMP_ADVICE}`);
   const table = await columnsOf(connection, file.table);
   const source = await open(file, text, table);
   const { newColumns } = source.rows;
