@@ -2,6 +2,8 @@ import { isAt, wordsOf } from './words.ts';
 
 const NOW =
   "pass the time as a parameter, or replace now() with (strftime('%Y-%m-%dT%H:%M:%fZ')), which is an ISO string in UTC";
+const INTERVAL =
+  "pass the time as a parameter, or replace now() - interval '1 day' with (strftime('%Y-%m-%dT%H:%M:%fZ', 'now', '-1 day')), which is an ISO string in UTC";
 const CAST =
   'write CAST(value AS type) for ::, with the type INTEGER, REAL or TEXT. Leave out a cast to another type, such as date, uuid or jsonb';
 const ILIKE = "for a ILIKE b, write quorate_casefold(a) LIKE quorate_casefold(b) ESCAPE '\\'";
@@ -47,6 +49,7 @@ export function postgresAdvice(message: string, before: string, after: string): 
   const words = wordsOf(before + after);
   const at = words.findIndex(({ start }) => start >= before.length);
   if (at === 0) return OPENINGS.find(([tokens]) => isAt(words, 0, ...tokens))?.[1];
+  if (isAt(words, at - 1, 'interval') && after.startsWith("'")) return INTERVAL;
   // SQLite stops within the phrase, or just behind it if it has taken its last word for an alias.
   const isNear = (tokens: string[]): boolean =>
     isAt(words, at - 1, ...tokens) || tokens.some((_, i) => isAt(words, at - i, ...tokens));

@@ -38,6 +38,7 @@ describe("SQLite's error keeps its message, code and offset, and gets advice", (
     ['select now()', 'no such function: now', 7, 'strftime'],
     ['select NOW ( )', 'no such function: NOW', 7, 'strftime'],
     ['create table t (a default now())', 'near "(": syntax error', 29, 'strftime'],
+    ["select 1 where 1 > now() - INTERVAL '1 day'", `near "'1 day'": syntax error`, 36, '-1 day'],
     ['select id::text from item', 'unrecognized token: ":"', 9, 'CAST'],
     ["select 'é' :: int", 'unrecognized token: ":"', 12, 'CAST'],
     ["select 1 from item where name ilike 'a'", 'near "ilike": syntax error', 30, 'casefold'],
@@ -54,9 +55,9 @@ describe("SQLite's error keeps its message, code and offset, and gets advice", (
   ])('%s', (sql, own, offset, advice) => {
     const error = errorOf(sql);
     expect(error).toMatchObject({ code: 'SQLITE_ERROR', rawCode: 1, offset });
-    const [first, added] = error.message.split(' - ');
+    const [first, ...added] = error.message.split(' - ');
     expect(first).toBe(own);
-    expect(added).toContain(advice);
+    expect(added.join()).toContain(advice);
   });
 
   test('a default with now() in parentheses, which fails only when it is used', () => {
@@ -84,6 +85,7 @@ test.each([
   '"truncate" item',
   '-- truncate\nselec 1',
   'select nowhere()',
+  'select 1 where interval 1',
   'select now from item',
   'set statement_timeout = 5000',
 ])('there is no advice for %s', (sql) => {
@@ -102,6 +104,12 @@ describe('following the advice works', () => {
     const time = one(db, 'select a from t');
     expect(new Date(String(time)).toISOString()).toBe(time);
     expect(one(db, `select ${now}`)).toBe(time);
+  });
+
+  test('interval', () => {
+    const earlier = advised("select 1 where now() - interval '1 day'", /with (\(.*\)),/);
+    const days = `round(julianday() - julianday(${earlier}), 3)`;
+    expect(one(db, `select ${days}`)).toBe(1);
   });
 
   test('::', () => {
