@@ -96,7 +96,7 @@ test('the dashboard of a spare reads from another member', async () => {
   const http = { address: await freeAddress(), dashboard: 'read' } as const;
   const spare = await start({ roles: 'manual', http, join: [first.address] });
   await spare.ready();
-  const expected = { tables: 'cents', sizes: 'price', sql: '100', migrations: '"lines"' };
+  const expected = { tables: 'cents', sizes: 'price', sql: '100', migrations: '"namespaces"' };
   for (const [name, text] of Object.entries(expected)) {
     const response = await fetch(`http://${http.address}/dashboard/api/${name}`, {
       method: 'POST',
