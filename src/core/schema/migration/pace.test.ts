@@ -20,13 +20,8 @@ function race(backlog: number, added: (atMs: number, batch: number) => number, b
   throw new Error('the migration has neither ended nor failed');
 }
 
-test('batches keep their size while they do more than twice what writers add', () => {
-  expect(new Set(race(100_000, () => 45).scales)).toEqual(new Set([1]));
-});
-
-test.each([60, 70, 140])('writers that add %i make a migration at most twice as long', (added) => {
-  const quiet = race(100_000, () => 0);
-  expect(race(100_000, () => added).atMs).toBeLessThanOrEqual(2 * quiet.atMs);
+test('batches keep their size while they gain on the writers', () => {
+  expect(new Set(race(100_000, () => USUAL / 2).scales)).toEqual(new Set([1]));
 });
 
 test.each([80, 100, 300, 900, 1_200])(

@@ -6,7 +6,7 @@ const STALL_SHARE = 0.25;
 /** The size of the batches is reconsidered after this many. */
 const WINDOW_BATCHES = 8;
 /** Batches grow if writers add more than the first share of the work that is done, and shrink below the second. */
-const GROW_SHARE = 1 / 2;
+const GROW_SHARE = 3 / 4;
 const SHRINK_SHARE = 1 / 8;
 /** A migration is given up after this many periods of its largest batches in which the backlog has not shrunk. */
 const LOST_PERIODS_MAX = 5;
