@@ -11,7 +11,7 @@ import { directoryForTest } from '../temporary-directory.ts';
 
 /**
  * The columns of Quorate's own tables that say who has applied a migration, and when. Their values differ in length from
- * run to run, and so can the number of pages.
+ * run to run, and so can the number of pages, and the page on which a later table begins.
  */
 const OF_THE_RUN = new Set([
   'run_id',
@@ -59,7 +59,9 @@ export async function contentOf(database: Database<PlainRow>): Promise<TestDatab
     const table = String(name);
     const all = `select ${wr ? '' : '_rowid_ as _rowid_,'} * from ${quoteIdentifier(table)}`;
     const isOfRun = (column: string): boolean =>
-      table.startsWith('__quorate_') && OF_THE_RUN.has(column);
+      table === 'sqlite_schema'
+        ? column === 'rootpage'
+        : table.startsWith('__quorate_') && OF_THE_RUN.has(column);
     content[table] = (await database.query(all)).map((row) =>
       Object.entries(row).filter(([column]) => !isOfRun(column)),
     );
