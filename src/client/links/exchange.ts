@@ -1,6 +1,5 @@
 import {
   type Clock,
-  copyOfBytes,
   DecodeError,
   isError,
   type Outcome,
@@ -9,7 +8,7 @@ import {
   type Value,
   withResolvers,
 } from '../../common/base/index.ts';
-import { type ExtensionRequest, ExtensionRowsReader, ROWS_MORE } from '../../common/wire/index.ts';
+import { type ExtensionRequest, ExtensionRowsReader } from '../../common/wire/index.ts';
 import type { Call, EndListener } from '../call.ts';
 import { NotAnswered } from '../call-errors.ts';
 import type { RowsHandler, RunRequest, RunResponse } from './link.ts';
@@ -188,12 +187,6 @@ export class Exchange implements Pending, Waiter, EndListener {
     if (run === undefined) return;
     if (this.refused !== undefined) {
       this.#credit();
-      return;
-    }
-    const encodedRows = this.#handler?.encodedRows;
-    if (encodedRows !== undefined && this.#readers.length > 0) {
-      encodedRows.push(copyOfBytes(batch));
-      if (batch.at(-1) === ROWS_MORE) this.#credit();
       return;
     }
     this.#readers[statementIndex] ??= new ExtensionRowsReader(run.integers);

@@ -19,6 +19,4 @@ export interface RowOverflow {
 
 export interface CollectOptions extends CallOptions {
   readonly overflow?: RowOverflow | undefined;
-  /** Whether the result of a single query may have `encodedRows`, for a driver that passes them to another thread. */
-  readonly keepsEncoded?: boolean | undefined;
 }

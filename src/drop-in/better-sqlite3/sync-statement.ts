@@ -4,13 +4,7 @@ import { expanded, NO_ROWS, parameterNames } from '../bridge/index.ts';
 import type * as Types from './better-sqlite3-types.ts';
 import { boundValues, switchOf } from './checked-arguments.ts';
 import type { Handle } from './handle.ts';
-import {
-  driverValue,
-  expandedRows,
-  flatRows,
-  type RowMaker,
-  toDriverValues,
-} from './row-makers.ts';
+import { driverValue, expandedRows, flatRows, type RowMaker } from './row-makers.ts';
 
 type Mode = 'flat' | 'pluck' | 'expand' | 'raw';
 
@@ -86,9 +80,8 @@ export class Statement implements Types.Statement {
   #rows(wanted: 'all' | 'first', values: readonly Value[]): unknown[] {
     this.#handle.log(this.#sql, values);
     const form = { bigints: this.#isSafe, rows: wanted };
-    return this.#handle.connection.query(this.#sql, values, form, (columns) =>
-      this.#rowMaker(columns),
-    );
+    const { columns, rows } = this.#handle.connection.query(this.#sql, values, form);
+    return rows.length === 0 ? [] : rows.map(this.#rowMaker(columns));
   }
 
   #iterated(values: readonly Value[]): Iterator<unknown> {
@@ -105,7 +98,7 @@ export class Statement implements Types.Statement {
       case 'pluck':
         return (row) => driverValue(row[0], isSafe);
       case 'raw':
-        return (row) => toDriverValues(row, isSafe);
+        return (row) => row.map((value) => driverValue(value, isSafe));
       case 'expand':
         return expandedRows(this.#handle.connection.columns(this.#sql), isSafe);
     }

@@ -22,6 +22,8 @@ const NOT_FOLLOWED: Readonly<Record<string, string>> = {
   'connect-from-outside.md': 'Its tunnels and balancers only pass TLS connections on.',
   'containers.md':
     'It needs Docker or Kubernetes, and starts nodes with the flags that are used here.',
+  'import.md': 'It needs PostgreSQL. test/interop/import/faults.test.ts checks its temporary copy.',
+  'import-files.md': 'Its input is a readable file, whose rows reach the cluster as ordinary SQL.',
 };
 
 const SCHEMA = `
