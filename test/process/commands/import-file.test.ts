@@ -95,3 +95,20 @@ test('Ctrl-C stops an import that waits for rows, and says where to continue', a
   await db.execute('INSERT INTO t VALUES (2)');
   expect(await count()).toBe(21);
 });
+
+test('a pipe that shows too late that its empty cells are NULL is refused', async () => {
+  const db = await open('late');
+  await db.execute('ALTER TABLE t ADD COLUMN s TEXT');
+  const filling = `2,${'x'.repeat(1000)}\n`.repeat(300);
+  const run = (first: string, ...options: string[]) => {
+    const { child, ended } = importing('late', ...options);
+    child.stdin.end(`n,s\n${first}\n${filling}3,""\n`);
+    return ended;
+  };
+  const said = expect.stringMatching(/line 303 .* since line 2 .*--null ''; nothing was imported/);
+  expect(await run('1,')).toEqual({ code: 1, said });
+  expect(await run('1,', '--null', '')).toMatchObject({ code: 0 });
+  // An empty number is NULL in either case.
+  expect(await run(',a')).toMatchObject({ code: 0 });
+  expect(await db.query('SELECT s FROM t WHERE n = 1')).toMatchObject([{ s: null }]);
+});

@@ -2,6 +2,7 @@
 import type { Value } from '../../../common/base/index.ts';
 import { foldCase } from '../../../common/sql/index.ts';
 import {
+  affinityOf,
   type Converter,
   type Count,
   converterFor,
@@ -14,6 +15,7 @@ import { parseBlobLiteral } from '../values/literals.ts';
 import { exactNumber, looksLikeNumber } from '../values/numbers.ts';
 import { looksLikeTime } from '../values/times.ts';
 import { refuse } from '../values/types.ts';
+import type { TableColumn } from './columns.ts';
 import type { FileImport } from './options.ts';
 import { type Cell, EMPTY_STRING } from './rows.ts';
 
@@ -44,18 +46,18 @@ const THOUSANDS = /^\s*[-+]?[1-9]\d{0,2}\.\d{3}\s*$/;
 const SHORT_INTEGER = /^\d{1,15}$/;
 
 export function cellConverter(
-  type: string,
+  { type, storedTimes }: TableColumn,
   store: Format | undefined,
   file: FileImport,
   count: Count,
 ): CellConverter | OpenChoice {
-  const source = fileSource(type, store);
+  const source = { ...fileSource(type, store), storedTimes };
   const convert = converterFor(source, type, store, file, count);
   if (typeof convert !== 'function') return convert;
   const { kind } = source;
   const { nullText } = file;
   const holdsStrings = kind === 'text' || kind === 'any';
-  const empty = kind === 'text' && nullText !== '' ? '' : null;
+  const empty = kind === 'text' && affinityOf(type) === 'text' && nullText !== '' ? '' : null;
   const fromText = textConverter(convert, kind, file.hasDecimalComma);
   return (cell) => {
     if (typeof cell === 'string') {

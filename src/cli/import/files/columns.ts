@@ -1,11 +1,17 @@
 import type { DatabaseConnection } from '../../../client/index.ts';
 import { foldCase, quoteIdentifier, sameName } from '../../../common/sql/index.ts';
+import { holdsTimes } from '../values/index.ts';
+
+/** So many rows show the format of a column's times. */
+const SAMPLE_TIMES = 1000;
 
 export interface TableColumn {
   readonly name: string;
   readonly type: string;
   /** SQLite accepts no value for a generated column. */
   readonly isGenerated: boolean;
+  /** The first values of a column of times or days. */
+  readonly storedTimes?: readonly string[] | undefined;
 }
 
 /** Returns no columns if the table does not exist. */
@@ -18,7 +24,25 @@ export async function columnsOf(
     'SELECT name, type, hidden FROM pragma_table_xinfo(?) WHERE hidden <> 1',
     [table],
   );
-  return rows.map(({ name, type, hidden }) => ({ name, type, isGenerated: hidden > 1 }));
+  const columns: TableColumn[] = [];
+  for (const { name, type, hidden } of rows) {
+    const storedTimes = holdsTimes(type) ? await timesIn(connection, table, name) : undefined;
+    columns.push({ name, type, isGenerated: hidden > 1, storedTimes });
+  }
+  return columns;
+}
+
+/** Limits the rows that are read, so that a large table with few times is not scanned. */
+async function timesIn(
+  connection: DatabaseConnection,
+  table: string,
+  column: string,
+): Promise<string[]> {
+  const first = `SELECT ${quoteIdentifier(column)} AS time FROM ${quoteIdentifier(table)} LIMIT ${SAMPLE_TIMES}`;
+  const rows = await connection.query<{ text: string }>(
+    `SELECT CAST(time AS TEXT) AS text FROM (${first}) WHERE time <> ''`,
+  );
+  return rows.map(({ text }) => text);
 }
 
 /** People write "First Name" for first_name, and "E-Mail" for email. */

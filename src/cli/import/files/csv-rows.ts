@@ -1,11 +1,13 @@
 import { QuorateError } from '../../../common/base/index.ts';
+import { BackslashCheck, unescaped } from './backslashes.ts';
 import type { TableColumn } from './columns.ts';
 import { isPadded, type Layout, layoutForNewTable, layoutForTable } from './csv-layout.ts';
 import { CsvReader, type CsvRow, isBlank, isEmptyRow, textOf } from './csv-reader.ts';
 import { samplesOf } from './csv-samples.ts';
+import { EmptyCells } from './empty-cells.ts';
 import type { FileText } from './file-text.ts';
 import type { FileImport } from './options.ts';
-import { counted, type FileRow, type FileRows } from './rows.ts';
+import { type Cell, counted, type FileRow, type FileRows } from './rows.ts';
 
 /** `table` is empty if the table does not exist. Throws CSV_HEADER. */
 export async function openCsv(
@@ -18,7 +20,9 @@ export async function openCsv(
   const layout = isNew
     ? layoutForNewTable(samples, file.skip !== 0)
     : layoutForTable(samples, table, file.skip !== undefined);
-  return new CsvRows(text, file, layout, isNew);
+  const rows = new CsvRows(text, file, layout, isNew);
+  if (text.canReread) await rows.lookAhead();
+  return rows;
 }
 
 /** Drops the rows that are no data, and checks the width of the others. */
@@ -27,7 +31,8 @@ class CsvRows implements FileRows {
   readonly #text: FileText;
   readonly #file: FileImport;
   readonly #layout: Layout;
-  #readRows = 0;
+  readonly #emptyCells: EmptyCells;
+  readonly #backslashes: BackslashCheck;
   #dataRows = 0;
   #emptyRows = 0;
   #shortRows = 0;
@@ -39,38 +44,67 @@ class CsvRows implements FileRows {
     this.#text = text;
     this.#file = file;
     this.#layout = layout;
+    this.#emptyCells = new EmptyCells(file, layout);
+    this.#backslashes = new BackslashCheck(file, layout);
     this.newColumns = isNew ? layout.columns : undefined;
   }
 
+  lookAhead(): Promise<void> {
+    return this.#emptyCells.lookAhead(this.#text, this.#rowsIn(this.#text.reread()));
+  }
+
   async *groups(): AsyncGenerator<FileRow[], void, undefined> {
-    const { separator } = this.#layout.sample;
-    const reader = new CsvReader({ ...this.#file, separator, isPadded: isPadded(this.#layout) });
-    for await (const piece of this.#text.read()) {
+    for await (const rows of this.#rowsIn(this.#text.read())) yield this.#dataIn(rows);
+  }
+
+  /** Yields the rows behind the header. */
+  async *#rowsIn(pieces: AsyncIterable<string>): AsyncGenerator<CsvRow[], void, undefined> {
+    const reader = new CsvReader({
+      ...this.#file,
+      separator: this.#layout.sample.separator,
+      isPadded: !this.#file.hasEscapes && isPadded(this.#layout),
+    });
+    let { leadingRows } = this.#layout;
+    const take = (): CsvRow[] => {
+      const rows = reader.take();
+      leadingRows -= rows.splice(0, leadingRows).length;
+      return rows;
+    };
+    for await (const piece of pieces) {
       reader.add(piece);
-      yield this.#dataIn(reader.take());
+      yield take();
     }
     reader.end();
-    yield this.#dataIn(reader.take());
+    yield take();
   }
 
   #dataIn(rows: readonly CsvRow[]): FileRow[] {
-    const { columns, leadingRows } = this.#layout;
+    const { columns } = this.#layout;
     const data: FileRow[] = [];
+    this.#emptyCells.observe(rows);
     for (const row of rows) {
-      if (++this.#readRows <= leadingRows || row.line < this.#file.fromLine) continue;
-      if (isEmptyRow(row) && !this.#isRowOfNulls(row)) this.#emptyRows++;
+      this.#backslashes.check(row);
+      if (row.line < this.#file.fromLine) continue;
+      this.#emptyCells.noteUse(row);
+      const isComplete = row.cells.length === columns.length;
+      if (isEmptyRow(row) && !(isComplete && this.#keepsEmptyRows)) this.#emptyRows++;
       else {
-        if (row.cells.length !== columns.length) this.#checkWidth(row);
-        data.push({ line: row.line, columns, cells: row.cells });
+        if (!isComplete) this.#checkWidth(row);
+        data.push({ line: row.line, columns, cells: this.#cellsOf(row) });
       }
     }
     this.#dataRows += data.length;
     return data;
   }
 
-  /** A spreadsheet writes an empty row in the same way, so only `--null ''` tells them apart. */
-  #isRowOfNulls({ cells }: CsvRow): boolean {
-    return this.#file.nullText === '' && cells.length === this.#layout.columns.length;
+  /** In the export of a database, a row of empty cells is data. In that of a spreadsheet, it is not. */
+  get #keepsEmptyRows(): boolean {
+    return this.#file.nullText === '' || this.#file.hasEscapes === true || this.#emptyCells.areNull;
+  }
+
+  #cellsOf(row: CsvRow): readonly Cell[] {
+    if (this.#file.hasEscapes) return unescaped(row);
+    return this.#emptyCells.areNull ? row.cells.map((cell) => cell || null) : row.cells;
   }
 
   #checkWidth({ cells, line }: CsvRow): void {
@@ -94,8 +128,10 @@ class CsvRows implements FileRows {
     const { header, columns, titleRows } = this.#layout;
     // A separator at the end may belong to the last value, unless the header and all rows have one.
     const isUneven = this.#longRows < this.#dataRows || header?.cells.length === columns.length;
-    const toKeep = this.#file.nullText === '' ? '' : ". To keep rows of NULLs, pass --null ''";
+    const toKeep = this.#keepsEmptyRows ? '' : ". To keep rows of NULLs, pass --null ''";
     const notes = [
+      this.#emptyCells.areNull &&
+        'read empty cells as NULL, because the file writes empty strings as ""',
       titleRows > 0 && `skipped ${counted(titleRows, 'row')} above the header`,
       this.#emptyRows > 0 && `skipped ${counted(this.#emptyRows, 'empty row')}${toKeep}`,
       this.#shortRows > 0 &&

@@ -1,4 +1,4 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, statSync } from 'node:fs';
 import process from 'node:process';
 import { pipeline, type Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
@@ -8,16 +8,21 @@ import { decodedText, UndecodableFile } from '../../loading/encoding.ts';
 import { type FileImport, nameOf, STANDARD_INPUT } from './options.ts';
 
 type Chunks = AsyncGenerator<Uint8Array, void, undefined>;
+type TextFile = Pick<FileImport, 'path' | 'encoding'>;
 
 /** The text of a file, which may be compressed with gzip. Its beginning can be read twice, even from a pipe. */
 export class FileText {
+  readonly #file: TextFile;
   readonly #stream: Readable;
   readonly #pieces: AsyncIterator<string, void>;
   readonly #peeked: string[] = [];
+  #copy: FileText | undefined;
 
-  constructor(file: Pick<FileImport, 'path' | 'encoding'>) {
+  constructor(file: TextFile, stream?: Readable) {
     const name = nameOf(file);
-    this.#stream = file.path === STANDARD_INPUT ? process.stdin : createReadStream(file.path);
+    this.#file = file;
+    this.#stream =
+      stream ?? (file.path === STANDARD_INPUT ? process.stdin : createReadStream(file.path));
     this.#pieces = decodedText(unpacked(this.#stream, name), { name, encoding: file.encoding });
   }
 
@@ -45,9 +50,28 @@ export class FileText {
     yield* this.#rest();
   }
 
+  /** False for a pipe. */
+  get canReread(): boolean {
+    const { path } = this.#file;
+    return path !== STANDARD_INPUT && statSync(path).isFile();
+  }
+
+  /** Yields the whole text, and leaves `read` where it is. */
+  async *reread(): AsyncGenerator<string, void, undefined> {
+    // On macOS, all readers of /dev/stdin share one position. With `start`, a stream keeps its own.
+    const copy = new FileText(this.#file, createReadStream(this.#file.path, { start: 0 }));
+    this.#copy = copy;
+    try {
+      yield* copy.read();
+    } finally {
+      copy.close();
+    }
+  }
+
   /** A read that is waiting for a pipe then fails. */
   close(): void {
     this.#stream.destroy();
+    this.#copy?.close();
   }
 
   async *#rest(): AsyncGenerator<string, void, undefined> {

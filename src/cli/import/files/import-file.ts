@@ -1,4 +1,3 @@
-import { statSync } from 'node:fs';
 import type { DatabaseConnection } from '../../../client/index.ts';
 import { printable, QuorateError } from '../../../common/base/index.ts';
 import { PG_DUMP_ADVICE, PG_DUMP_TITLE } from '../../../common/sql/index.ts';
@@ -86,7 +85,9 @@ async function store(
     await transactions.commit();
   } catch (error) {
     // Only a deferred key fails with SQLite's own error. The others have their line already.
-    throw isForeignKeyViolation(error) ? await withLine(error, file, table, connection) : error;
+    throw isForeignKeyViolation(error)
+      ? await withLine(error, file, text.canReread, table, connection)
+      : error;
   }
   return [...source.rows.notes(), ...source.inserts.notes()];
 }
@@ -126,6 +127,7 @@ async function overlapped<T>(
 async function withLine(
   error: QuorateError,
   file: FileImport,
+  canReread: boolean,
   table: readonly TableColumn[],
   connection: DatabaseConnection,
 ): Promise<QuorateError> {
@@ -136,8 +138,7 @@ async function withLine(
       text.close();
     }
   };
-  // A pipe cannot be read again, and the search fails for a table without rowids.
-  const canReread = file.path !== STANDARD_INPUT && statSync(file.path).isFile();
+  // The search fails for a table without rowids.
   const found = canReread ? await search(new FileText(file)).catch(() => undefined) : undefined;
   if (found === undefined) return await withMissingReferences(connection, error);
   const message = `line ${found.line}: ${error.message}: ${describeKey(found.key)}`;

@@ -75,10 +75,10 @@ export class Inserts {
     const choices: string[] = [];
     for (const [index, column] of columns.entries()) {
       if (column.isGenerated) continue;
-      const { name, type } = column;
+      const { name } = column;
       const count = (loss: string): void =>
         addToCount(this.#losses, `of column ${name} ${loss}`, 1);
-      const convert = cellConverter(type, this.#storeOf(column), this.#file, count);
+      const convert = cellConverter(column, this.#storeOf(column), this.#file, count);
       if (typeof convert === 'function') fields.push({ name, index, convert });
       else
         choices.push(`column ${name}: ${convert.choice.replace('WHAT', () => this.#label(name))}`);

@@ -17,6 +17,9 @@ export const FILE_OPTIONS: Options = {
   '--null TEXT': "store cells with this content as NULL; '' also keeps rows of empty cells",
   '--decimal-comma': 'numbers are written like 1.234,5',
   '--no-quotes': 'quotes are part of the data, and never enclose a cell',
+  '--escapes':
+    "the file is in the text format of PostgreSQL's COPY or of mysql --batch, with tabs and escape sequences",
+  '--no-escapes': 'backslashes are part of the data',
   '--encoding NAME': 'the encoding of the file, if it is not UTF-8, such as windows-1252',
   '--batch ROWS': 'commit each time after so many rows, so that other writers can go on',
   '--from-line LINE': 'leave out the rows before this line, to continue an import with --batch',
@@ -36,6 +39,8 @@ export interface FileImport extends Settings {
   readonly nullText: string | undefined;
   readonly hasDecimalComma: boolean;
   readonly hasPlainQuotes: boolean;
+  /** Whether backslashes begin escape sequences; undefined if the user has not said. */
+  readonly hasEscapes: boolean | undefined;
   readonly encoding: string | undefined;
   readonly batchRows: number | undefined;
   readonly fromLine: number;
@@ -47,20 +52,30 @@ function parseSeparator(text: string): string {
   throw new UsageError(`--separator must be a single character, such as ';', not "${text}"`);
 }
 
+function hasEscapesIn(input: CommandInput): boolean | undefined {
+  if (!input.has('escapes')) return input.has('no-escapes') ? false : undefined;
+  const other = ['no-escapes', 'csv'].find((name) => input.has(name));
+  if (other !== undefined) throw new UsageError(`--escapes cannot be used with --${other}`);
+  return true;
+}
+
 /** Throws UsageError. */
 export function fileImportOf(input: CommandInput, path: string, table: string): FileImport {
+  const hasEscapes = hasEscapesIn(input);
+  const impliedSeparator = hasEscapes ? '\t' : input.has('csv') ? ',' : undefined;
   return {
     path,
     table,
     tool: input.parsed('for', parseTool),
     timeZone: input.parsed('time-zone', parseTimeZone),
     stores: parseStores(input.list('store')),
-    separator: input.parsed('separator', parseSeparator) ?? (input.has('csv') ? ',' : undefined),
-    isCsv: ['separator', 'csv', 'skip', 'no-quotes'].some((name) => input.has(name)),
+    separator: input.parsed('separator', parseSeparator) ?? impliedSeparator,
+    isCsv: ['separator', 'csv', 'skip', 'no-quotes', 'escapes'].some((name) => input.has(name)),
     skip: input.number('skip', 0, Number.MAX_SAFE_INTEGER),
     nullText: input.text('null'),
     hasDecimalComma: input.has('decimal-comma'),
-    hasPlainQuotes: input.has('no-quotes'),
+    hasPlainQuotes: input.has('no-quotes') || hasEscapes === true,
+    hasEscapes,
     encoding: input.parsed('encoding', encodingOf),
     batchRows: input.number('batch', 1, Number.MAX_SAFE_INTEGER),
     fromLine: input.number('from-line', 1, Number.MAX_SAFE_INTEGER) ?? 1,

@@ -64,6 +64,10 @@ function creation(name: string, { types }: Table): string {
   return `CREATE TABLE ${name}(${types.map((type, i) => `c${i} ${type}`)});`;
 }
 
+function keepingTimes({ types }: Table): string {
+  return types.includes('DATETIME') ? '--store DATETIME=text' : '';
+}
+
 test.each([
   ['csv', ',', "--null ''"],
   ['csv', ';', "--null ''"],
@@ -76,7 +80,7 @@ test.each([
 .mode ${mode}\n.separator ${separator}\n.once "${path}"\nSELECT * FROM ${from};
 .mode quote\nSELECT * FROM ${from};`;
     const before = await world.run('app', script);
-    const again = `.import ${options} "${path}" ${to}\nSELECT * FROM ${to};`;
+    const again = `.import ${options} ${keepingTimes(table)} "${path}" ${to}\nSELECT * FROM ${to};`;
     expect(await world.run('app', again, 'quote')).toEqual({ text: before.text, error: '' });
   };
   await fc.assert(fc.asyncProperty(tablesOf(Object.keys(VALUES), true), check), RUNS);
@@ -94,7 +98,8 @@ test.skipIf(!hasSqlite3)('new and existing tables get the same values as in sqli
     const script = `${isNew ? '' : creation(name, table)}
 .import --csv ${isNew ? '' : '--skip 1'} "${path}" ${name}\nSELECT ${shown} FROM ${name};\n`;
     const text = execFileSync('sqlite3', [':memory:'], { input: script, encoding: 'utf8' });
-    expect(await world.run('app', script)).toEqual({ text, error: '' });
+    const ours = isNew ? script : script.replace('--csv', `--csv ${keepingTimes(table)}`);
+    expect(await world.run('app', ours)).toEqual({ text, error: '' });
   };
   const files = tablesOf(Object.keys(VALUES).slice(0, 5), false);
   const lineEnds = fc.constantFrom('\n', '\r\n');

@@ -36,6 +36,7 @@ import {
   unchanged,
 } from './types.ts';
 import { vectorConverter } from './vectors.ts';
+import { checkedEpochNumber, timeAsWritten } from './written-times.ts';
 
 /** All that decides how the values of a column are converted. */
 interface Column extends Source, Settings, Habits {
@@ -68,8 +69,6 @@ const NO_ZONE: OpenChoice = {
   choice:
     'the values have no time zone, and the driver read them in that of the application. Name that zone with --time-zone',
 };
-/** PostgreSQL's short offset, as in `12:00:00+02`. SQLite's date functions return NULL for such a time. */
-const SHORT_OFFSET = /:\d\d(?:\.\d+)?[-+]\d\d$/;
 
 /**
  * Returns the function that converts the values of a column to what the application's tool would have stored in a column
@@ -216,7 +215,7 @@ function forTimes(column: Column): Converter | OpenChoice {
   const format = isTimeFormat(store) ? store : column.times;
   if (format === undefined) {
     if (tool === 'drizzle') return ask("Drizzle's mode is not in the SQL", 'ms|seconds|iso');
-    if (column.isFile && column.timeZone === undefined) return timeAsWritten;
+    if (column.isFile && column.timeZone === undefined) return timeAsWritten(column, declaredType);
     return ask('each tool stores times in its own way, and --for names none', 'ms|seconds|iso');
   }
   const isNumber = format === 'ms' || format === 'seconds';
@@ -228,21 +227,13 @@ function forTimes(column: Column): Converter | OpenChoice {
   if (kind !== 'instant' && zone === undefined) return NO_ZONE;
   const convert = timeConverter(format, zone, column.count);
   if (!(isNumber && column.isFile)) return convert;
-  return (text) => (looksLikeNumber(text) ? scaledInteger(text, 0) : convert(text));
-}
-
-/** Keeps a time of a file for which the user has named no format, unless SQLite could not read it. */
-function timeAsWritten(text: string): string | number | bigint {
-  if (SHORT_OFFSET.test(text)) {
-    refuse(
-      "is a time in PostgreSQL's notation. Name your tool with --for, or choose with --store COLUMN=iso|ms|seconds|text",
-    );
-  }
-  return looksLikeNumber(text) ? exactNumber(text) : text;
+  return (text) =>
+    looksLikeNumber(text) ? scaledInteger(checkedEpochNumber(text), 0) : convert(text);
 }
 
 function forDays(column: Column): Converter | OpenChoice {
   if (column.store !== undefined || column.tool === 'prisma') return forTimes(column);
+  if (column.isFile) return timeAsWritten(column, column.declaredType);
   if (column.hasRawDates) {
     return ask(
       'pg reads a date as a Date at local midnight, which never equals a stored day. Keep days as text only if you compare them with strings',

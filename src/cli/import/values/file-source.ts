@@ -10,6 +10,7 @@ function chosenKind(store: Format): Kind {
 
 function declaredKind(declaredType: string): Kind {
   if (/^(?:datetime|timestamp)/i.test(declaredType)) return 'instant';
+  if (/^date$/i.test(declaredType)) return 'date';
   if (/^bool/i.test(declaredType)) return 'boolean';
   if (/^(?:blob|bytea)$/i.test(declaredType)) return 'bytes';
   if (/^jsonb?$/i.test(declaredType)) return 'json';
@@ -21,8 +22,14 @@ function declaredKind(declaredType: string): Kind {
   return affinity === 'text' ? 'text' : 'any';
 }
 
+export function holdsTimes(declaredType: string): boolean {
+  return ['instant', 'date'].includes(declaredKind(declaredType));
+}
+
 /** A file has no types, so its values are of the kind that the user has chosen, or else that the column declares. */
 export function fileSource(declaredType: string, store: Format | undefined): Source {
-  const kind = store === undefined ? declaredKind(declaredType) : chosenKind(store);
+  // A time that is kept as it is written is still a time, so an empty one is NULL.
+  const isDeclared = store === undefined || (store === 'text' && holdsTimes(declaredType));
+  const kind = isDeclared ? declaredKind(declaredType) : chosenKind(store);
   return { kind, isFile: true };
 }

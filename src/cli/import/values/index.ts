@@ -1,6 +1,6 @@
 export { type Affinity, affinityOf, isKept } from './affinity.ts';
 export { converterFor } from './converter.ts';
-export { fileSource } from './file-source.ts';
+export { fileSource, holdsTimes } from './file-source.ts';
 export {
   FORMATS,
   type Format,

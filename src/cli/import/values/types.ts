@@ -29,6 +29,8 @@ export interface Source {
   readonly element?: Kind | undefined;
   /** Set if nothing guarantees that the values are of this kind. */
   readonly isFile?: boolean;
+  /** For the times of a file: values that the column has already, which show the format of the application. */
+  readonly storedTimes?: readonly string[] | undefined;
 }
 
 /** Converts a value that is not NULL, or throws ValueRefusal. An integer is a bigint only if a number cannot hold it. */

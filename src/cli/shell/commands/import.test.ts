@@ -238,10 +238,13 @@ longTest.each<[string, string, string]>([
 });
 
 test('an empty cell is NULL, except in a TEXT column', async () => {
-  writeFileSync(path, 'a,b,c,d,e\nx,,,,\n,"","","",""\n');
+  writeFileSync(path, 'a,b,c,d,e\nx,,,,\n,1,,,\n');
   const script = `create table t(a text, b integer, c datetime, d, e blob);\n.import "${path}" t\n.mode quote\nselect * from t;`;
-  const text = "'x',NULL,NULL,NULL,NULL\n'',NULL,NULL,'',NULL\n";
+  const text = "'x',NULL,NULL,NULL,NULL\n'',1,NULL,NULL,NULL\n";
   expect(await world.run(`i${++databases}`, script)).toEqual({ text, error: '' });
+  writeFileSync(path, 'a,b,c,d,e\n"","","","",""\n');
+  const quoted = { text: "'',NULL,NULL,'',NULL\n", error: '' };
+  expect(await world.run(`i${++databases}`, script)).toEqual(quoted);
 });
 
 test("a row of empty cells is skipped, and with --null '' it is a row of NULLs", async () => {
@@ -432,7 +435,7 @@ longTest.each<[string, string, string]>([
   ['INET', '127.0.0.1', '127.0.0.1'],
   ['UUID', '00000000000000000000000000000001', ''],
   ['TIME', '0930', ''],
-  ['DATE', '20240105', '20240105'],
+  ['YEAR', '2024', '2024'],
   ['STRING TEXT', '007', '007'],
 ])(
   'a column of the type %s has the text %s unchanged, or refuses it',

@@ -1,0 +1,72 @@
+/* The text format of PostgreSQL's COPY and of `mysql --batch`, in which a backslash begins an escape sequence. */
+import { QuorateError } from '../../../common/base/index.ts';
+import type { Layout } from './csv-layout.ts';
+import { type CsvRow, textOf } from './csv-reader.ts';
+import type { FileImport } from './options.ts';
+import type { Cell } from './rows.ts';
+
+/** All that these programs write. */
+const ESCAPES: ReadonlyMap<string, string> = new Map([
+  ['\\\\', '\\'],
+  ['\\0', '\0'],
+  ['\\b', '\b'],
+  ['\\f', '\f'],
+  ['\\n', '\n'],
+  ['\\r', '\r'],
+  ['\\t', '\t'],
+  ['\\v', '\v'],
+]);
+const ESCAPED_NULL = '\\N';
+const SEQUENCE = /\\.?/gs;
+
+/** Returns the cells of a row with their escape sequences decoded. Throws TEXT_UNREADABLE. */
+export function unescaped({ line, cells }: CsvRow): Cell[] {
+  return cells.map(textOf).map((cell, index) => {
+    if (cell === ESCAPED_NULL) return null;
+    return cell.replace(SEQUENCE, (sequence) => {
+      const character = ESCAPES.get(sequence);
+      if (character !== undefined) return character;
+      throw new QuorateError(
+        'TEXT_UNREADABLE',
+        `line ${line}, column ${index + 1}: ${sequence} is not an escape sequence that --escapes can read. If backslashes are data, pass --no-escapes instead. Otherwise export the file as CSV`,
+      );
+    });
+  });
+}
+
+/** A backslash at the end of a cell shows nothing, since MySQL's INTO OUTFILE writes one before a tab or a line break. */
+function showsPlainBackslash({ cells }: CsvRow): boolean {
+  const isPlain = (sequence: string): boolean => sequence.length > 1 && !ESCAPES.has(sequence);
+  return cells.some((cell) => cell !== ESCAPED_NULL && textOf(cell).match(SEQUENCE)?.some(isPlain));
+}
+
+/**
+ * Refuses a file that may be in the text format, unless the user has said whether it is. A backslash that begins no escape
+ * sequence, as in `C:\Users`, shows that it is not. That has to be in the first rows, or in the first row with a backslash.
+ */
+export class BackslashCheck {
+  readonly #nullText: string | undefined;
+  #isSettled: boolean;
+
+  constructor(file: FileImport, { sample, columns }: Layout) {
+    const mayHaveTabs = columns.length === 1 && file.separator === undefined;
+    const mayBeEscaped = sample.separator === '\t' || mayHaveTabs;
+    this.#nullText = file.nullText;
+    this.#isSettled =
+      file.hasEscapes !== undefined || !mayBeEscaped || sample.rows.some(showsPlainBackslash);
+  }
+
+  /** Throws TEXT_UNREADABLE. */
+  check(row: CsvRow): void {
+    if (this.#isSettled) return;
+    const cells = row.cells.map(textOf);
+    const index = cells.findIndex((cell) => cell.includes('\\') && cell !== this.#nullText);
+    if (index < 0) return;
+    this.#isSettled = showsPlainBackslash(row);
+    if (this.#isSettled) return;
+    throw new QuorateError(
+      'TEXT_UNREADABLE',
+      `line ${row.line}, column ${index + 1}: ${cells[index].match(SEQUENCE)?.[0]} may be an escape sequence. If the file is from PostgreSQL's \\copy without csv, or from mysql --batch, pass --escapes. If backslashes are data, pass --no-escapes`,
+    );
+  }
+}
