@@ -23,7 +23,7 @@ const VERSIONS = {
   '@nestjs/core': '12.7.0',
   '@nestjs/typeorm': '12.0.4',
   '@prisma/client': '7.10.1',
-  'better-auth': '1.7.30',
+  'better-auth': '1.7.29',
   'drizzle-kit': '0.31.11',
   objection: '4.4.3',
   prisma: '7.10.1',
