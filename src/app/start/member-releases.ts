@@ -8,7 +8,7 @@ import {
 } from '../../core/node/index.ts';
 import { readText, replaceText } from '../../host/index.ts';
 
-/** Holds the release that has last started on the directory (docs/spec/disk-format.md §12.1). */
+/** Holds the release that has last started on the directory (docs/spec/disk-format.md §16). */
 const RELEASE_FILE = 'quorate-release';
 const RELEASE_TEXT = `${RELEASE}\n`;
 const ASK_MS = 2_000;
