@@ -3,7 +3,7 @@ import { slug } from '../slug.js';
 import { describe, describeCall } from './declarations.js';
 import { declarationOf, entryPoints } from './exports.js';
 import { blocks, code, firstMentions, table } from './markdown.js';
-import { membersOf } from './signatures.js';
+import { isInternal, membersOf } from './signatures.js';
 
 /** The objects whose methods get a heading each, with the names that the manual gives their variables. */
 const OBJECTS = {
@@ -45,6 +45,7 @@ const OPTIONS = /(?:Options|Config|Schedule|Policy|Credentials)$/;
 export function apiPages() {
   const entries = new Map(entryPoints());
   const items = [...entries.get('quorate')]
+    .filter(([, { parts }]) => !parts.some(isInternal))
     .map(([name, declaration]) => ({ name, declaration, page: pageOf(name, declaration) }))
     .sort((a, b) => rank(a.name) - rank(b.name) || (a.name < b.name ? -1 : 1));
   const addresses = new Map(

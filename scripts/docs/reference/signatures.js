@@ -46,7 +46,12 @@ export function membersOf(file, owner) {
       isCall: node.kind === 'method' || node.kind === 'constructor',
       type: (node.typeAnnotation ?? node.value?.returnType)?.typeAnnotation,
     }))
-    .filter(({ doc }) => doc.tags('internal').length === 0);
+    .filter((member) => !isInternal(member));
+}
+
+/** Whether the comment of a member or a declaration keeps it out of the reference. */
+export function isInternal({ doc }) {
+  return doc.tags('internal').length > 0;
 }
 
 /** Returns the identifiers within a node that may name a type. Function bodies are left out. */

@@ -72,11 +72,11 @@ export interface BackupReport {
   readonly retiredLinesInUse?: readonly string[] | undefined;
   /** Set by the member that made the newest backup, if that took more than half of the time between two backups. */
   readonly slow?: { readonly tookMs: number; readonly intervalMs: number } | undefined;
-  /** No backup is outstanding because of a log entry up to this index (see `NodeStatus.mismatchIndex`). */
+  /** @internal No backup is outstanding because of a log entry up to this index (see `NodeStatus.mismatchIndex`). */
   readonly takenAfter?: number | undefined;
 }
 
-/** The last log entry that a restore of a cluster's backups would have. */
+/** @internal The last log entry that a restore of a cluster's backups would have. */
 export interface ArchiveEnd {
   readonly index: number;
   /** Missing if the entry is in no log file that could be read. */
@@ -89,7 +89,7 @@ export interface ArchiveEnd {
   readonly isEncrypted?: boolean | undefined;
 }
 
-/** What a look at the backup destination has found: the `end` of the archive, or else a `problem`. */
+/** @internal What a look at the backup destination has found: the `end` of the archive, or else a `problem`. */
 export interface ArchiveReport {
   readonly place: string;
   readonly end?: ArchiveEnd | undefined;
@@ -177,13 +177,13 @@ export type LockReason =
   | 'contention'
   | 'older-leader';
 
-/** A table or view, and its database. */
+/** @internal A table or view, and its database. */
 export interface TableName {
   readonly database: string;
   readonly table: string;
 }
 
-/** A table or view that uses a text key. */
+/** @internal A table or view that uses a text key. */
 export interface TextKeyTable extends TableName {
   /** Whether it uses `quorate_search_words`. */
   readonly usesSearchWords?: boolean | undefined;

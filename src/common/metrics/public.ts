@@ -68,13 +68,13 @@ export interface LeaderHint {
 
 /** The part of the node's status that describes bootstrapping, backups and the application's readiness. */
 export interface ProgramReport {
-  /** Set while the node is bootstrapping a cluster with its peers. */
+  /** @internal Set while the node is bootstrapping a cluster with its peers. */
   readonly bootstrap?: BootstrapReport | undefined;
   /** Addresses in the node's option `peers` or `join` at which a different cluster answers. */
   readonly otherClusters?: readonly string[] | undefined;
   /** The state of this node's backups; undefined if it makes none. */
   readonly backup?: BackupReport | undefined;
-  /** While the node has no leader: how far the backups reach. */
+  /** @internal While the node has no leader: how far the backups reach. */
   readonly archive?: ArchiveReport | undefined;
   /** Whether the databases for which the application declares a schema are ready; undefined if it declares none. */
   readonly readiness?: Readiness | undefined;
@@ -132,9 +132,9 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly unreachableVoters?: readonly NodeId[] | undefined;
   /** Why the node's recent `lease` reads got no lease, and so cost as much as `linearizable` ones. */
   readonly noLeaseReason?: string | undefined;
-  /** While a member lacks the text keys: up to ten tables and views that use them. */
+  /** @internal While a member lacks the text keys: up to ten tables and views that use them. */
   readonly textKeyTables?: readonly TextKeyTable[] | undefined;
-  /** Always true: the node has `quorate_search_words`. */
+  /** @internal Always true: the node has `quorate_search_words`. */
   readonly hasSearchWords?: boolean | undefined;
   /** Set on a node with the option `replica`. */
   readonly replica?: ReplicaReport | undefined;
@@ -163,19 +163,22 @@ export interface NodeProfile {
   readonly credentialsProblem?: string | undefined;
   /** Id of the key that encrypts the data directory; '' = not encrypted. */
   readonly encryptionKeyId?: string | undefined;
-  /** Flags of `quorate start` that match the node's options, with placeholders for paths and secrets. */
+  /** @internal Flags of `quorate start` that match the node's options, with placeholders for paths and secrets. */
   readonly startFlags?: readonly string[] | undefined;
-  /** A `ConfiguredBy`, so that remedies can name a setting in those terms. */
+  /** @internal A `ConfiguredBy`, so that remedies can name a setting in those terms. */
   readonly configuredBy?: string | undefined;
-  /** Values of the settings in which members must agree, by flag. */
+  /** @internal Values of the settings in which members must agree, by flag. */
   readonly sharedSettings?: Readonly<Record<string, string>> | undefined;
-  /** Numbers of voters and stand-bys that the node maintains as leader; missing if roles are assigned manually. */
+  /**
+   * Numbers of voters and stand-bys that the node maintains as leader; missing if roles are assigned manually.
+   * @internal
+   */
   readonly wantedRoles?: { readonly voters: number; readonly standbys: number } | undefined;
-  /** True if the node, with an empty directory, would create a cluster without asking another node. */
+  /** @internal True if the node, with an empty directory, would create a cluster without asking another node. */
   readonly startsAlone?: boolean | undefined;
   /** URL of the node's dashboard, if it has one. */
   readonly dashboard?: string | undefined;
-  /** Tells the node's data directory from others on its host, such as a copy. */
+  /** @internal Tells the node's data directory from others on its host, such as a copy. */
   readonly directoryId?: string | undefined;
   /** Free bytes on the disk of the node's data directory, and the size of that disk. */
   readonly freeBytes?: number | undefined;
@@ -219,7 +222,7 @@ export interface MismatchReport {
 /** Whether a node has converted its Raft log to format 1, and the newest backup is from after that; 'off' = it runs without `raftLogFormat: 1`. */
 export type LogDowngradeState = 'off' | 'pending' | 'done';
 
-/** What a node with the option `peers` tells the others while they bootstrap their cluster. */
+/** @internal What a node with the option `peers` tells the others while they bootstrap their cluster. */
 export interface BootstrapReport {
   readonly peers: readonly string[];
   /** Id of the only node that this one allows to bootstrap the cluster; missing until all peers have answered. */

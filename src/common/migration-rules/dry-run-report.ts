@@ -18,7 +18,10 @@ export interface DryRunReport {
   readonly bytesPerMs: number;
 }
 
-/** What lint needs to know of a table, and cannot read in the SQL of one migration. Names are in lower case. */
+/**
+ * What lint needs to know of a table, and cannot read in the SQL of one migration. Names are in lower case.
+ * @internal
+ */
 export interface TableFacts {
   readonly name: string;
   readonly hasTrigger: boolean;
@@ -34,7 +37,7 @@ export interface TableFacts {
   readonly lostRules: readonly string[];
 }
 
-/** The tables and views that a migration touches, in lower case. '*' stands for all. */
+/** @internal The tables and views that a migration touches, in lower case. '*' stands for all. */
 export interface Footprint {
   /** Those whose rows it may read, and those whose rows it may change. */
   readonly reads: readonly string[];
@@ -58,7 +61,7 @@ export interface MigrationDryRun {
   readonly fix?: string | undefined;
   /** How a migration that needs no pause still affects older code. */
   readonly cautions?: readonly string[] | undefined;
-  /** The tables that the migration names, and that existed before it. */
+  /** @internal The tables that the migration names, and that existed before it. */
   readonly tables?: readonly TableFacts[] | undefined;
   /**
    * For a column change, the NOT NULL and COLLATE clauses that the new columns lack.
@@ -75,7 +78,7 @@ export interface MigrationDryRun {
    * @internal
    */
   readonly follows?: readonly { readonly contract: string; readonly why: string }[] | undefined;
-  /** Set only when two orders of the migrations are compared. */
+  /** @internal Set only when two orders of the migrations are compared. */
   readonly footprint?: Footprint | undefined;
   /**
    * The protocol's name for `isInconclusive`.

@@ -6,9 +6,15 @@ export type { LeaderHint, ProgramReport, RelayCounts } from '../../common/metric
 
 /** State of the node in this process, from `node.status()`. */
 export interface NodeStatus extends CommonNodeStatus {
-  /** The last entry that did not fit this node's data, or that of a follower. No earlier backup can be rolled forward beyond it. */
+  /**
+   * The last entry that did not fit this node's data, or that of a follower. No earlier backup can be rolled forward beyond it.
+   * @internal
+   */
   readonly mismatchIndex?: number | undefined;
-  /** After a conversion to log format 1: no entry after this one has format 2, which C dqlite cannot apply. */
+  /**
+   * After a conversion to log format 1: no entry after this one has format 2, which C dqlite cannot apply.
+   * @internal
+   */
   readonly convertedIndex?: number | undefined;
   /** Recent evidence that this node makes progress, from which its health is judged. */
   readonly health: HealthEvidence;

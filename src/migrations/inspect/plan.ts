@@ -48,7 +48,7 @@ export interface PreflightReport {
 export interface PlanOptions extends CallOptions {
   /** Also tries all pending migrations on a copy of the live data. Default false. */
   readonly dryRun?: boolean | undefined;
-  /** Ignored, because the leader knows the cluster's members. */
+  /** @internal Ignored, because the leader knows the cluster's members. */
   readonly members?: ReadonlySet<string> | undefined;
 }
 
