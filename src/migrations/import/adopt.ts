@@ -47,8 +47,7 @@ export interface Adoption {
  *
  * Throws QuorateError: HISTORY_NOT_FOUND, HISTORY_AMBIGUOUS, HISTORY_DIRTY, HISTORY_MISMATCH, MIGRATION_UNKNOWN,
  * BASELINE_REFUSED when another history has begun.
- * @example await adoptHistory(database, await migrationsFromFolder('drizzle'), { from: 'drizzle', reason: 'we move to
- * Quorate' });
+ * @example await adoptHistory(database, await migrationsFromFolder('drizzle'), { from: 'drizzle' });
  */
 export async function adoptHistory(
   database: AnyDatabase,
