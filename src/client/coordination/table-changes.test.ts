@@ -154,6 +154,56 @@ longTest('a listener is warned when its table has another name, or does not exis
   }),
 );
 
+test('a live query keeps the parameters of its call, although the application reuses them', () =>
+  story(89, async (world) => {
+    const database = world.client('a').database('app');
+    await database.execute('create table item (owner, tag, added, name)');
+    const [tag, since] = [Uint8Array.of(1), new Date(5)];
+    const add = (name: string): Promise<unknown> =>
+      database.execute('insert into item values (1, ?, ?, ?)', [
+        Uint8Array.of(1),
+        new Date(5),
+        name,
+      ]);
+    await add('lamp');
+    const list = [1, tag, since];
+    const named = { owner: 1, tag, since };
+    const query = 'select name from item where owner = :owner and tag = :tag and added = :since';
+    const queries = [
+      database.live(query, list),
+      database.live(query, named),
+      database.live(sql`select name from item where tag = ${tag} and added = ${since}`),
+    ];
+    list[0] = 2;
+    named.owner = 2;
+    tag.fill(2);
+    since.setTime(6);
+    for (const live of queries) expect((await live.next()).value).toHaveLength(1);
+    await add('desk');
+    for (const live of queries) expect((await live.next()).value).toHaveLength(2);
+    for (const live of queries) await live.return?.();
+  }));
+
+test.each([
+  { tables: ['items'], shown: ['lamp'] },
+  { tables: ['other'], shown: ['desk'] },
+])('a live query reruns for any table only if one of $tables does not exist', ({ tables, shown }) =>
+  story(88, async (world) => {
+    const database = world.client('a').database('app');
+    await database.batch(['create table item (name)', 'create table other (x)']);
+    const live = database.live<{ name: string }>('select name from item', [], { tables });
+    await live.next();
+    const next = live.next();
+    await world.sleep(2_000);
+    await database.execute("insert into item values ('lamp')");
+    await world.sleep(2_000);
+    await database.batch(["update item set name = 'desk'", 'insert into other values (1)']);
+    await world.sleep(2_000);
+    await live.return?.();
+    expect((await next).value).toMatchObject(shown.map((name) => ({ name })));
+  }),
+);
+
 test('a loop can be left while it waits', () =>
   story(98, async (world) => {
     const database = world.client('a').database('app');

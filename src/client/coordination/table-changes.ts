@@ -1,6 +1,7 @@
 import { logIndex, onAbort, QuorateError, refuseUnknownOptions } from '../../common/base/index.ts';
 import { hasCode, invalidArgument } from '../call-errors.ts';
 import { isRow, rowsAs } from '../rows/results.ts';
+import { copyOfArgs } from '../rows/values.ts';
 import type {
   Args,
   CallOptions,
@@ -9,6 +10,7 @@ import type {
   Consistency,
   ResultSet,
   Session,
+  Statement,
 } from '../types/index.ts';
 import { FeedNames } from './feed-names.ts';
 import type { FeedReads } from './feed-reads.ts';
@@ -93,6 +95,7 @@ export class TableChanges {
     began: number | Promise<number>,
     wanted: readonly string[] | undefined,
     signal: AbortSignal,
+    ifUnknown: 'report the known' | 'report all' = 'report the known',
   ): AsyncGenerator<Change, void, undefined> {
     let after = await began;
     let affectedBy: AffectedBy | undefined;
@@ -100,7 +103,9 @@ export class TableChanges {
       const change = await this.#changesAfter(after, index, signal);
       index = Math.max(index, change.index);
       if (affectedBy === undefined || change.tables.includes(SCHEMA)) {
-        affectedBy = await this.#namesOf(wanted, this.#reads.sessionAt(index), signal);
+        const names = await this.#namesOf(wanted, this.#reads.sessionAt(index), signal);
+        const reportsAll = names.unknown.length > 0 && ifUnknown === 'report all';
+        affectedBy = reportsAll ? (changed) => changed : names.affectedBy;
       }
       const tables = affectedBy(change.tables);
       after = Math.max(after, change.index);
@@ -116,7 +121,7 @@ export class TableChanges {
     wanted: readonly string[] | undefined,
     session: Session,
     signal: AbortSignal,
-  ): Promise<AffectedBy> {
+  ): Promise<ReturnType<typeof tableNames>> {
     const read = async (consistency: Consistency): Promise<ReturnType<typeof tableNames>> => {
       const call = { signal, consistency };
       const names = await this.#reads.retry(signal, () =>
@@ -146,7 +151,7 @@ export class TableChanges {
       const text = `cannot report changes to ${unknown.join(', ')}: the database ${this.#database.name} has no such table`;
       this.#database.context.warn?.(new QuorateError('NO_SUCH_TABLE', text));
     }
-    return affectedBy;
+    return { unknown, affectedBy };
   }
 
   /** Returns the tables that have changed after the log index `after`, in a state at least as new as `index`. */
@@ -165,13 +170,16 @@ export class TableChanges {
 
   /** Yields the rows of a query, and yields them again whenever they have changed. */
   live<R extends object>(
-    sql: string,
+    statement: Statement,
     args: Args | undefined,
     options: LiveOptions<R>,
   ): AsyncIterableIterator<R[]> {
     if (options.tables !== undefined) checkTableNames('tables', options.tables);
+    // `execute` takes either form of statement.
+    const sql = copyOfStatement(statement) as string;
+    const values = copyOfArgs(args);
     return cancellable(
-      (signal) => this.#live<R>(sql, args, { ...options, signal }),
+      (signal) => this.#live<R>(sql, values, { ...options, signal }),
       options.signal,
     );
   }
@@ -186,7 +194,8 @@ export class TableChanges {
     const { consistency: _, maxStaleness: __, ...later } = options;
     let shown: string | undefined;
     let result: ResultSet = await this.#database.execute(sql, args, options);
-    const news = this.#follow(result.index, tables, signal);
+    // A misspelt name may stand for any table, and must not leave the result stale.
+    const news = this.#follow(result.index, tables, signal, 'report all');
     for (;;) {
       const text = fingerprint(result);
       if (text !== shown) yield mapResult?.(result) ?? rowsAs<R>(result.rows);
@@ -198,6 +207,11 @@ export class TableChanges {
       result = await this.#reads.retry(signal, () => session.execute(sql, args, later));
     }
   }
+}
+
+function copyOfStatement(statement: Statement): Statement {
+  if (typeof statement === 'string' || statement?.args === undefined) return statement;
+  return { sql: statement.sql, args: copyOfArgs(statement.args) };
 }
 
 /** Returns a string that differs if the results do. */

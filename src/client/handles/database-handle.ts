@@ -180,8 +180,8 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
     args?: Args | readonly unknown[],
     options: CallOptions & Pick<ChangesOptions, 'tables'> = {},
   ): AsyncIterableIterator<R[]> {
-    // Both are only passed to `execute`, which takes either form of statement, and checks each value.
-    return this.#changes.live<R>(statement as string, args as Args | undefined, options);
+    // Both are only passed to `execute`, which checks each value.
+    return this.#changes.live<R>(statement, args as Args | undefined, options);
   }
 
   async backup(toFile: string, options: BackupOptions = {}): Promise<BackupResult> {
