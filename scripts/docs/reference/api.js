@@ -143,7 +143,7 @@ function section(scope, item) {
 function adapterSection(scopeOf, entry, exports, once) {
   const names = [...exports.keys()];
   const values = names.filter((name) => isValue(exports.get(name)));
-  const described = [...values, ...names.filter((name) => OPTIONS.test(name))];
+  const described = [...new Set([...values, ...names.filter((name) => OPTIONS.test(name))])];
   const others = names.filter((name) => !described.includes(name));
   return [
     `## ${entry}`,
