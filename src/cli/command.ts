@@ -38,6 +38,8 @@ export interface Command {
   readonly subcommands?: readonly Command[];
   /** Subcommands that work but are hidden from the group's help. */
   readonly hiddenSubcommands?: readonly Command[];
+  /** What to do instead, by the name of each subcommand that has been removed. */
+  readonly removedSubcommands?: ReadonlyMap<string, string>;
   run(input: CommandInput): Promise<number>;
 }
 

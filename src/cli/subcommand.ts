@@ -26,9 +26,10 @@ export function selectSubcommand(
   }
   const found = subcommands.find(({ name }) => name === word.value);
   if (found === undefined) {
-    throw new UsageError(
-      `there is no command "${command.name} ${word.value}"; quorate ${command.name} --help lists the actions`,
-    );
+    const remedy =
+      command.removedSubcommands?.get(word.value) ??
+      `quorate ${command.name} --help lists the actions`;
+    throw new UsageError(`there is no command "${command.name} ${word.value}"; ${remedy}`);
   }
   return [found, args.toSpliced(word.index, 1)];
 }

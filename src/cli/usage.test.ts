@@ -153,7 +153,9 @@ describe('wrong use ends with 2, says what is wrong, and prints the usage', () =
     [['migrate', 'up', '-m', 'm', '--phase', 'contract'], '--phase must be expand or all'],
     [['migrate', 'up', '-m', 'm', '--timeout', '0'], '--timeout must be a whole number'],
     [['migrate', 'up', '-m', 'm', '--format', 'x'], '--format must be one of'],
-    [['migrate', 'wait', '-d', 'a'], 'there is no command "migrate wait"'],
+    [['migrate', 'wait', '-d', 'a'], '"migrate wait"; poll quorate migrate status'],
+    [['migrate', 'lint', '-m', 'm'], '"migrate lint"; use quorate migrate check'],
+    [['migrate', 'policy', 'finalize', 'manual', '-s', '127.0.0.1:9001'], 'hold breaking'],
     [['migrate', 'check', '-d', 'a'], '--migrations is required'],
     [['migrate', 'verify', '-s', '127.0.0.1:9001'], '--database is required'],
   ])('%j', async (args, message) => {

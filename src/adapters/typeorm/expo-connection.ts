@@ -1,3 +1,4 @@
+import { withMessage } from '../../client/index.ts';
 import { QuorateError, shareClass } from '../../common/base/index.ts';
 import { classify, typeormValue } from '../../common/sql/index.ts';
 import {
@@ -11,6 +12,9 @@ import { executeWithIds } from './inserted-ids.ts';
 
 const NOT_ISOLATED =
   "this DataSource would run all its transactions on one connection, so that one request's rollback undoes the writes of others. Quorate could not prevent that, because it does not import the same copy of typeorm as the application. Install a single copy beside Quorate, or pass the DataSource to isolateTransactions of quorate/typeorm";
+
+const USE_RUNNER =
+  'In TypeORM, send it and the statements that depend on it through one QueryRunner';
 
 /** The only statement of `DataSource.initialize()`. It sets what a new connection has anyway. */
 const KEYS_ON = 'PRAGMA foreign_keys = ON';
@@ -77,7 +81,7 @@ export class ExpoConnection implements ExpoDatabase {
   async reset(): Promise<void> {
     const lost = await this.#connection.release();
     this.#source.inUse.delete(this.#connection);
-    if (lost !== undefined) throw lost;
+    if (lost !== undefined) throw withMessage(lost, `${lost.message}. ${USE_RUNNER}`);
   }
 
   async closeAsync(): Promise<void> {

@@ -140,7 +140,10 @@ async function concurrentRequests(source) {
 /** Leaves a transaction for `destroy()` to roll back. */
 async function connectionState(source) {
   await rejects(source.query('BEGIN'), { code: 'TRANSACTION_OPEN' });
-  await rejects(source.query('PRAGMA foreign_keys = OFF'), { code: 'SESSION_STATE' });
+  await rejects(source.query('PRAGMA foreign_keys = OFF'), {
+    code: 'SESSION_STATE',
+    message: /through one QueryRunner/,
+  });
   const runner = source.createQueryRunner();
   await runner.startTransaction();
   await runner.manager.save('Shop', { name: 'open' });

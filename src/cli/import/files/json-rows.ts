@@ -73,7 +73,9 @@ function columnsFor(
     const column = columnNamed(table, key);
     const subject = `line ${line}: the JSON key ${JSON.stringify(key)}`;
     if (column === undefined) {
-      const remedy = isNew ? 'Create the table first' : 'Add the column, or remove the key';
+      const remedy = isNew
+        ? 'Create the table first'
+        : 'Add the column, or remove the key. To import the lines as text, pass --skip 0 and --separator';
       const why = `cannot be matched to the table's columns (${namesOf(table)})`;
       throw new QuorateError('CSV_ROW', `${subject} ${why}. ${remedy}`);
     }

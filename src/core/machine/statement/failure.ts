@@ -25,7 +25,7 @@ export function attempt<T>(work: () => T): T | undefined {
 
 /** The error for a statement that writes where only reading is allowed. */
 export function readOnly(
-  message = "a transaction or batch in mode 'read' cannot write: use mode 'write'",
+  message = "a transaction or batch in mode 'read' cannot write: use mode 'write', or a connection that is not opened read-only",
   cause?: unknown,
 ): QuorateError {
   return new QuorateError('SQLITE_READONLY', message, {
