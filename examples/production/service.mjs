@@ -17,7 +17,7 @@ const db = drizzle({ database });
 
 const app = new Hono();
 const health = healthChecks(database);
-app.on('GET', ['/serving', '/readyz'], (c) => health(c.req.raw));
+app.on('GET', ['/serving', '/readyz', '/available'], (c) => health(c.req.raw));
 app.get('/notes', async (c) => c.json(await db.select().from(note).limit(100)));
 // The client chooses the id, so it can repeat the request on any instance.
 app.put('/notes/:id', async (c) => {

@@ -25,26 +25,27 @@ const CLIENTS = [
   'kubectl proxy',
 ];
 
+/** Lets `kubectl exec POD -- COMMAND` work without a kubelet. */
+const PRELUDE = `kubectl() {
+  [[ $1 == exec ]] || { command kubectl "$@"; return; }
+  nsenter --target "$(cat "$2.pid")" --net --mount --root --wd --setuid 1000 --setgid 1000 \\
+    env --ignore-environment PATH=/usr/local/bin:/usr/bin "\${@:4}"
+}`;
+
 export class ControlPlane {
   readonly #namespace: Namespace;
   readonly #directory: string;
-  /** Lets `kubectl exec POD -- COMMAND` work without a kubelet. */
-  readonly #prelude: string;
 
-  private constructor(namespace: Namespace, directory: string, imageRoot: string) {
+  private constructor(namespace: Namespace, directory: string) {
     this.#namespace = namespace;
     this.#directory = directory;
-    this.#prelude = `kubectl() {
-      [[ $1 == exec ]] || { command kubectl "$@"; return; }
-      nsenter --target "$(cat "$2.pid")" --net --mount chroot --userspec 1000:1000 ${imageRoot} "\${@:4}"
-    }`;
   }
 
-  /** Everything ends with `Program.killAll`. */
+  /** Its pods must meet the Pod Security Standard "restricted". Everything ends with `Program.killAll`. */
   static async start(directory: string): Promise<ControlPlane> {
     const { root } = builtImage();
     const namespace = await Namespace.create();
-    const plane = new ControlPlane(namespace, directory, root);
+    const plane = new ControlPlane(namespace, directory);
     const token = randomUUID();
     writeFileSync(join(directory, 'users.csv'), `${token},admin,1,system:masters\n`);
     writeFileSync(join(directory, 'hosts'), '127.0.0.1 localhost\n');
@@ -64,6 +65,9 @@ export class ControlPlane {
     await plane.run('until curl --silent --fail 127.0.0.1:8001/api; do sleep 1; done');
     plane.start(['sh', '-c', `exec ${process.execPath} ${KUBELET} ${root} >kubelet.log 2>&1`]);
     await plane.run('until grep -q "nodes are ready" kubelet.log; do sleep 1; done');
+    await plane.run(
+      'kubectl label namespace default pod-security.kubernetes.io/enforce=restricted',
+    );
     return plane;
   }
 
@@ -72,9 +76,13 @@ export class ControlPlane {
     return this.#namespace.start(command, this.#directory, env);
   }
 
+  async podIds(): Promise<string[]> {
+    return (await this.run('kubectl get pods --output jsonpath={..metadata.uid}')).split(' ');
+  }
+
   /** Runs a script of `bash -e` to its end, and returns its output. Throws if it fails. */
   async run(script: string): Promise<string> {
-    const program = this.start(['bash', '-ec', `${this.#prelude}\n${script}`]);
+    const program = this.start(['bash', '-ec', `${PRELUDE}\n${script}`]);
     const { code } = await program.finish(SCRIPT_MS);
     if (code === 0) return program.output;
     const logs = await this.start(['sh', '-c', 'tail -n 15 *.log']).finish();

@@ -1,10 +1,12 @@
 // kubelet.mjs IMAGE_ROOT: stands in for the kubelets, the network and DNS of four hosts with local disks. It runs each
 // pod from the image's files, as its user, in a network namespace with a new address, and probes it as its manifest says.
 // It works in the current directory, which has the file `hosts`, and reaches the API through `kubectl proxy`.
+// A directory images/NAME there makes NAME an application's image, which has those files in its working directory.
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
-import { get } from 'node:https';
+import * as http from 'node:http';
+import * as https from 'node:https';
 import { resolve } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,6 +17,7 @@ const HOST_LABEL = 'kubernetes.io/hostname';
 /** A pod receives so little that copying the data takes several probes. */
 const LINK = 'tbf rate 10mbit burst 64kb latency 400ms';
 const RESTART_MS = 10_000;
+const WORKING_DIRECTORY = '/app';
 const NAMESPACED = 'api/v1/namespaces/default';
 
 /** The pods that have been started, by uid. */
@@ -74,9 +77,10 @@ async function replaceReleasedDisks() {
 
 /** Names each running pod as the headless Service does. */
 function publishNames() {
-  const running = [...pods.values()].filter(({ isGone }) => !isGone);
+  const running = [...pods.values()].filter(({ isGone, spec }) => !isGone && spec.subdomain);
   const lines = running.map(
-    ({ ip, name }) => `${ip} ${name} ${name}.quorate ${name}.quorate.default.svc\n`,
+    ({ ip, name, spec: { subdomain } }) =>
+      `${ip} ${name} ${name}.${subdomain} ${name}.${subdomain}.default.svc\n`,
   );
   fs.writeFileSync('hosts', `127.0.0.1 localhost\n${lines.join('')}`);
 }
@@ -85,6 +89,9 @@ async function secret(name) {
   const { data } = await api(`${NAMESPACED}/secrets/${name}`);
   return Object.entries(data).map(([key, value]) => [key, Buffer.from(value, 'base64').toString()]);
 }
+
+/** Replaces each $(NAME) with that variable. */
+const expand = (text, env) => text.replace(/\$\((\w+)\)/g, (_, name) => env[name]);
 
 class Pod {
   isGone = false;
@@ -110,6 +117,8 @@ class Pod {
       this.#probe(probing.signal).catch(() => undefined);
       log(this.name, 'exited with', ...(await ended));
       probing.abort();
+      // Another process of the machine may get that pid.
+      fs.rmSync(`${this.name}.pid`);
       if (!this.#isStopping) await sleep(RESTART_MS);
     }
     this.isGone = true;
@@ -137,13 +146,17 @@ class Pod {
     for (const { secretRef } of this.container.envFrom ?? [])
       Object.assign(env, Object.fromEntries(await secret(secretRef.name)));
     for (const { name, value, valueFrom } of this.container.env)
-      env[name] = value ?? this.metadata[valueFrom.fieldRef.fieldPath.replace('metadata.', '')];
+      env[name] = valueFrom
+        ? this.metadata[valueFrom.fieldRef.fieldPath.replace('metadata.', '')]
+        : expand(value, env);
     return env;
   }
 
   /** Returns the directory for each path in the container. The shared /backups stands in for a bucket. */
   async #mounts() {
     const mounts = { '/backups': 'backups', '/etc/hosts': 'hosts' };
+    const application = `images/${this.container.image}`;
+    if (fs.existsSync(application)) mounts[WORKING_DIRECTORY] = application;
     for (const { name, mountPath } of this.container.volumeMounts) {
       const volume = this.spec.volumes.find((each) => each.name === name);
       mounts[mountPath] = await this.#directoryOf(volume);
@@ -182,15 +195,15 @@ class Pod {
         .join('\n')}
       mount -t proc proc ${IMAGE_ROOT}/proc
       mount --rbind /dev ${IMAGE_ROOT}/dev
-      exec chroot --userspec ${user}:${user} ${IMAGE_ROOT} setpriv --no-new-privs --pdeathsig KILL quorate "$@"`;
-    const args = this.container.args.map((arg) =>
-      arg.replace(/\$\((\w+)\)/g, (_, name) => env[name]),
-    );
+      exec chroot --userspec ${user}:${user} ${IMAGE_ROOT} env --chdir ${WORKING_DIRECTORY} \\
+        setpriv --no-new-privs --pdeathsig KILL "$@"`;
+    const { command = ['quorate'], args = [] } = this.container;
+    const words = [...command, ...args].map((word) => expand(word, env));
     const output = fs.openSync(`${this.name}.log`, 'a');
     const options = { env, stdio: ['ignore', output, output] };
     this.#process = spawn(
       'unshare',
-      ['--net', '--mount', 'sh', '-ec', script, 'sh', ...args],
+      ['--net', '--mount', 'sh', '-ec', script, 'sh', ...words],
       options,
     );
     fs.writeFileSync(`${this.name}.pid`, String(this.#process.pid));
@@ -216,7 +229,8 @@ class Pod {
     return new Promise((done) => {
       const options = { rejectUnauthorized: false, agent: false, signal };
       const answered = (response) => done(response.resume().statusCode === 200);
-      get(`https://${this.ip}:${port}${httpGet.path}`, options, answered).on('error', () =>
+      const { get } = httpGet.scheme === 'HTTPS' ? https : http;
+      get({ host: this.ip, port, path: httpGet.path, ...options }, answered).on('error', () =>
         done(false),
       );
     });
@@ -234,6 +248,7 @@ class Pod {
 fs.mkdirSync('backups');
 fs.chownSync('backups', 1000, 1000);
 fs.writeFileSync(`${IMAGE_ROOT}/etc/hosts`, '');
+fs.mkdirSync(`${IMAGE_ROOT}${WORKING_DIRECTORY}`, { recursive: true });
 await addNodes();
 log('the nodes are ready');
 for (; ; await sleep(500)) {

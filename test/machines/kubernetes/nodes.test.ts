@@ -1,16 +1,14 @@
 import { cpSync } from 'node:fs';
-import process from 'node:process';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Program } from '../support/launch/program.js';
-import { directoryForFile } from '../support/temporary-directory.ts';
-import { ControlPlane } from './support/control-plane.ts';
-import { CHECKOUT, commandsOf } from './support/manual.ts';
+import { Program } from '../../support/launch/program.js';
+import { directoryForFile } from '../../support/temporary-directory.ts';
+import { ControlPlane } from '../support/control-plane.ts';
+import { CHECKOUT, commandsOf } from '../support/manual.ts';
+import { Writer } from '../support/writer.ts';
 
 /* Follows examples/kubernetes/README.md under writes. A directory stands in for the bucket. */
 
 const root = directoryForFile('kubernetes');
-const WRITER = fileURLToPath(new URL('support/cluster-writer.mjs', import.meta.url));
 const commands = (text: string) => commandsOf('examples/kubernetes/README.md', text);
 const DEPLOY = commands('kubectl create secret').replace('s3://BUCKET', '/backups');
 /** The function that the later commands of the README use. */
@@ -18,18 +16,15 @@ const HEALTHY = DEPLOY.slice(DEPLOY.indexOf('healthy() {'), DEPLOY.indexOf('unti
 const shellIn = (pod: string) =>
   `kubectl exec ${pod} -- quorate shell -s ${pod}.quorate:9001 --cert /secret/cluster.crt --key /secret/cluster.key`;
 let plane: ControlPlane;
-let writer: Program;
+let writer: Writer;
 
 const follow = (script: string) => plane.run(`${HEALTHY}\n${script}`);
-const podIds = async () =>
-  (await plane.run('kubectl get pods --output jsonpath={..metadata.uid}')).split(' ');
 const untilReady = (count: number) =>
   `kubectl wait statefulset quorate --for jsonpath={.status.readyReplicas}=${count} --timeout 5m`;
 
 beforeAll(async () => {
   cpSync(`${CHECKOUT}/examples/kubernetes`, root, { recursive: true });
   plane = await ControlPlane.start(root);
-  await plane.run('kubectl label namespace default pod-security.kubernetes.io/enforce=restricted');
 });
 
 afterAll(() => Program.killAll());
@@ -38,14 +33,13 @@ test('the manifest gets its pods under Pod Security "restricted", and they form 
   expect(await plane.run(`${DEPLOY}\n${untilReady(3)}`)).toContain('3 of 3 voters are healthy');
   await plane.run(`${shellIn('quorate-0')} bulk 'CREATE TABLE item (body)'
     for i in $(seq 15); do ${shellIn('quorate-0')} bulk 'INSERT INTO item VALUES (randomblob(2000000))'; done`);
-  writer = plane.start([process.execPath, WRITER]);
-  await writer.says('wrote');
+  writer = await Writer.start(plane, 'quorate');
 });
 
 test('an upgrade replaces every pod', async () => {
-  const before = await podIds();
+  const before = await plane.podIds();
   await follow(commands('for pod in'));
-  expect((await podIds()).filter((id) => before.includes(id))).toEqual([]);
+  expect((await plane.podIds()).filter((id) => before.includes(id))).toEqual([]);
 });
 
 test('drains of all hosts, each of which loses its disk, never take a second voter', async () => {
@@ -83,8 +77,6 @@ test('replicas become ready, also in a rolling update', async () => {
 });
 
 test('no acknowledged write is lost, and none has failed', async () => {
-  const { stdout } = await writer.stop();
-  const result = JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '');
-  console.log(`${result.acknowledged} acknowledged writes`);
-  expect(result).toMatchObject({ lost: [], failures: [] });
+  expect(await writer.newFailures()).toEqual([]);
+  expect((await writer.stop()).lost).toEqual([]);
 });
