@@ -29,6 +29,7 @@ import {
   savedDatabases,
   stagingKey,
 } from './make-backup.ts';
+import { differingKeeps, type KeepSetting } from './member-keeps.ts';
 import { NO_MEMBER_HAS_KEY, refuseMissingKey } from './missing-key.ts';
 import { MountCheck } from './mount-check.ts';
 import { NewestWatch } from './newest-watch.ts';
@@ -105,7 +106,7 @@ export class BackupTask {
   #unconfirmedKey: string | undefined;
   /** The newest value of `#unrestorable` for which no backup is outstanding any more. */
   #takenAfter = 0;
-  #isDestinationRecorded = false;
+  #areSettingsRecorded = false;
   readonly #abort = new AbortController();
   readonly #running: Promise<void>;
   /** The newest backup of any member. */
@@ -138,7 +139,7 @@ export class BackupTask {
     const lines = new LineWatch(options, this.#claims, this.#history);
     this.#newest = new NewestWatch(options, lines);
     this.#mount = new MountCheck(storage, this.#claims);
-    this.#retention = new Retention(options);
+    this.#retention = new Retention(options, (own) => this.#differingKeeps(own));
     this.#survey = new BackupSurvey(storage, platform.clock);
     this.#verifier = new BackupVerifier(storage, platform);
     this.#reporter = new BackupReporter(options, {
@@ -222,9 +223,9 @@ export class BackupTask {
       const rank = (status.role === 'leader' ? 2 : 0) + (this.#isLastOurs ? 0 : 1);
       await sleep(this.#clock, rank * STAGGER_MS, signal);
     }
-    if (!this.#isDestinationRecorded)
-      await this.#claims.recordDestination(storage.url, schedule.s3, signal);
-    this.#isDestinationRecorded = true;
+    if (!this.#areSettingsRecorded)
+      await this.#claims.recordSettings(storage.url, schedule, signal);
+    this.#areSettingsRecorded = true;
     const askedAt = this.#clock.wallMs();
     const { began, now } = await this.#claims.period(everyMs, signal);
     this.#reporter.compareClocks(askedAt, now);
@@ -564,6 +565,11 @@ export class BackupTask {
   /** Only the member that has made the newest backup removes old ones. */
   async #removeOld(signal: AbortSignal): Promise<void> {
     if (this.#isLastOurs) await this.#retention.apply(this.#lastName, signal);
+  }
+
+  async #differingKeeps(own: KeepSetting): Promise<readonly KeepSetting[]> {
+    const { members } = this.#status ?? (await this.#options.node.status());
+    return await differingKeeps(own, members, this.#claims.keeps, (each) => this.#statusOf(each));
   }
 
   /** While this node makes a backup, sends a heartbeat so that no other member takes over. */

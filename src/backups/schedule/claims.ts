@@ -1,6 +1,7 @@
 import type { BatchStatement, Database, ResultSet } from '../../client/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
-import type { S3Options } from '../options.ts';
+import type { BackupSchedule } from '../options.ts';
+import { DEFAULT_KEEP } from './default-keep.ts';
 
 const CALL_MS = 10_000;
 /** Number of rows kept in the table `backup`. Rows are pruned by order, not by age, because clocks can jump. */
@@ -23,6 +24,8 @@ const TABLES = [
   'create table if not exists mount (node text primary key, place text not null, point text not null)',
   // `quorate recover` finds the backups by this table.
   'create table if not exists destination (node text primary key, place text not null, endpoint text, region text)',
+  // Each member's setting of `keep`, which the others respect.
+  'create table if not exists retention (node text primary key, keep text not null)',
   'insert or ignore into cluster values (1, lower(hex(randomblob(5))))',
 ];
 /**
@@ -66,6 +69,9 @@ export const LAST = `select name, node, address, period_ms from backup where sta
 const RECORD_DESTINATION = `
   insert into destination values (?1, ?2, ?3, ?4) on conflict (node) do update set place = ?2, endpoint = ?3, region = ?4
   where (place, endpoint, region) is not (?2, ?3, ?4)`;
+const RECORD_KEEP =
+  'insert into retention values (?1, ?2) on conflict (node) do update set keep = ?2 where keep <> ?2';
+const KEEPS = 'select node, keep from retention';
 /** Statements that always make a log entry. */
 const PROBE = [
   'create table if not exists probe (only_one integer primary key, count integer not null)',
@@ -117,11 +123,17 @@ export class Claims {
   readonly #node: string;
   readonly #address: string;
   #hasTables = false;
+  #keeps: ReadonlyMap<string, string> = new Map();
 
   constructor(database: Database, node: string, address: string) {
     this.#database = database;
     this.#node = node;
     this.#address = address;
+  }
+
+  /** Each node's setting of `keep`, by its id. It is read together with the newest backup, by `take` and `state`. */
+  get keeps(): ReadonlyMap<string, string> {
+    return this.#keeps;
   }
 
   /**
@@ -160,9 +172,11 @@ export class Claims {
       [CLAIM, [periodMs]],
       CLUSTER_NAME,
       LAST,
+      KEEPS,
     ];
     const results = await this.#batch(statements, signal);
-    const [taken, , , claims, clusters, lasts] = results.slice(TABLES.length + 1);
+    const [taken, , , claims, clusters, lasts, keeps] = results.slice(TABLES.length + 1);
+    this.#keeps = keepsOf(keeps);
     const [{ node, address, beat, state }] = claims.rows;
     return {
       isOurs: taken.rowsAffected === 1,
@@ -184,9 +198,11 @@ export class Claims {
     // This is called every few seconds, so the tables are created only at first and after an error.
     const tables = this.#hasTables ? [] : TABLES;
     this.#hasTables = false;
-    const results = await this.#batch([...tables, LAST], signal);
+    const results = await this.#batch([...tables, LAST, KEEPS], signal);
     this.#hasTables = true;
-    return { last: lastOf(results[tables.length]), index: indexOf(results) };
+    const [lasts, keeps] = results.slice(tables.length);
+    this.#keeps = keepsOf(keeps);
+    return { last: lastOf(lasts), index: indexOf(results) };
   }
 
   /** Whether the cluster's log is known to have had no entry `index` before this call. A C leader reports no indexes. */
@@ -216,13 +232,18 @@ export class Claims {
     return String(rows[0].name);
   }
 
-  async recordDestination(
+  /** Records where this member stores backups, and how many it keeps. */
+  async recordSettings(
     place: string,
-    s3: S3Options | undefined,
+    { s3, keep = DEFAULT_KEEP }: Pick<BackupSchedule, 's3' | 'keep'>,
     signal: AbortSignal,
   ): Promise<void> {
     const values = [this.#node, place, s3?.endpoint ?? null, s3?.region ?? null];
-    await this.#batch([...TABLES, [RECORD_DESTINATION, values]], signal);
+    const records: BatchStatement[] = [
+      [RECORD_DESTINATION, values],
+      [RECORD_KEEP, [this.#node, String(keep)]],
+    ];
+    await this.#batch([...TABLES, ...records], signal);
   }
 
   /** Returns the mount point that this node last recorded for the backup directory `place`; undefined = none. */
@@ -281,6 +302,10 @@ export function extraPeriod({ period }: LastBackup): number {
 
 function indexOf(results: readonly ResultSet[]): number {
   return Math.max(...results.map(({ index }) => index));
+}
+
+function keepsOf({ rows }: ResultSet): ReadonlyMap<string, string> {
+  return new Map(rows.map(({ node, keep }) => [String(node), String(keep)]));
 }
 
 function lastOf({ rows: [row] }: ResultSet): LastBackup | undefined {

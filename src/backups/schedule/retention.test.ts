@@ -246,6 +246,26 @@ test('LINE: the backups of a retired copy do not displace those from before the 
   ]);
 });
 
+test.each([
+  [
+    [2, { periodMs: 20_000, intervalMs: 10_000 }],
+    [40, 50, 60, 70, 80],
+  ],
+  [
+    [6, { periodMs: 20_000, intervalMs: 10_000 }],
+    [30, 40, 50, 60, 70, 80],
+  ],
+  [
+    [3, 1],
+    [60, 70, 80],
+  ],
+])('AGREED: a backup stays if any member keeps it: %j', async (keeps, left) => {
+  const destination = new Destination();
+  for (const index of [10, 20, 30, 40, 50, 60, 70]) destination.add(index);
+  await removeOld(destination, destination.add(80), keeps);
+  expect(destination.indexes).toEqual(left);
+});
+
 describe('with a period to keep (PERIOD)', () => {
   /** A backup is dated by its index in seconds, so 30 s and two steps of 10 s reach back by 50. */
   const PERIOD = { periodMs: 30_000, intervalMs: 10_000 };

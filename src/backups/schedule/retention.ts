@@ -31,6 +31,7 @@ import { NO_PROBLEM, NONE_RECORDED } from './absent.ts';
 import { DEFAULT_KEEP } from './default-keep.ts';
 import { ANSWER_MS } from './line-watch.ts';
 import type { BackupContext } from './make-backup.ts';
+import type { KeepSetting } from './member-keeps.ts';
 import { firstOfPeriod, type KeptPeriod } from './period-verdict.ts';
 import { intervalsOf } from './timetable.ts';
 
@@ -46,6 +47,9 @@ type RetainingStorage = Pick<BackupStorage, 'folders' | 'text' | 'remove'>;
 
 /** A number of backups, or a period. */
 type Keep = number | KeptPeriod;
+
+/** Returns the settings of the members that differ from this member's. */
+type OtherKeeps = (own: KeepSetting) => Promise<readonly KeepSetting[]>;
 
 /** What the other lines of a cluster mean for the retention of one line (LINE). */
 export interface Scope {
@@ -84,13 +88,15 @@ export interface Retained {
 /** Calls `removeOld` after each backup, and again until nothing is left to remove. */
 export class Retention {
   readonly #context: BackupContext;
+  readonly #otherKeeps: OtherKeeps;
   /** The last attempt: after which backup it was made, whether it has removed everything, and what went wrong. */
   #attempt = { name: NONE_RECORDED, isDone: false, problem: NO_PROBLEM, retryAt: 0 };
   /** Names the lines that looked unused at the last attempt, and says since when. */
   #unused = { names: '', since: 0 };
 
-  constructor(context: BackupContext) {
+  constructor(context: BackupContext, otherKeeps: OtherKeeps = async () => []) {
     this.#context = context;
+    this.#otherKeeps = otherKeeps;
   }
 
   /** Message for the operator while the backup `name` is the newest, or `NO_PROBLEM`. */
@@ -100,8 +106,8 @@ export class Retention {
 
   /** Makes an attempt if one is due. `name` is the newest backup. Never fails. */
   async apply(name: string, signal: AbortSignal): Promise<void> {
-    const { storage, platform, log } = this.#context;
-    const keep = keepOf(this.#context);
+    const { storage, schedule, platform, log } = this.#context;
+    const { keep = DEFAULT_KEEP } = schedule;
     if (keep === 'all') return;
     const before = this.#attempt;
     const isWaiting = before.isDone || platform.clock.now() < before.retryAt;
@@ -139,10 +145,13 @@ export class Retention {
     await removeUnfinished(storage, own, line, signal);
   }
 
-  async #remove(newest: Manifest, keep: Keep, signal: AbortSignal): Promise<Retained> {
+  async #remove(newest: Manifest, own: KeepSetting, signal: AbortSignal): Promise<Retained> {
     const { storage, platform } = this.#context;
+    const settings = [own, ...(await this.#otherKeeps(own))];
+    if (!settings.every((each) => each !== 'all')) return { isDone: true };
+    const keeps = settings.map((each) => keepOf(each, this.#context));
     let isWaiting = false;
-    const retained = await removeOld(storage, newest, keep, signal, async (folders) => {
+    const retained = await removeOld(storage, newest, keeps, signal, async (folders) => {
       const scope = await this.#scopeOf(newest.cluster, folders, signal);
       const [names, now] = [JSON.stringify(scope), platform.clock.now()];
       if (names !== this.#unused.names) this.#unused = { names, since: now };
@@ -177,14 +186,13 @@ export class Retention {
   }
 }
 
-function keepOf(context: BackupContext): Keep | 'all' {
-  const { keep = DEFAULT_KEEP } = context.schedule;
-  if (keep === 'all' || typeof keep === 'number') return keep;
+function keepOf(keep: Exclude<KeepSetting, 'all'>, context: BackupContext): Keep {
+  if (typeof keep === 'number') return keep;
   return { periodMs: must(durationMs(keep)), intervalMs: intervalsOf(context).longestMs };
 }
 
 /**
- * Removes the backups of a cluster that `keep` does not need, and the remains of interrupted ones. It does so
+ * Removes the backups of a cluster that none of `keeps` needs, and the remains of interrupted ones. It does so
  * only if the destination lists `newest` with all its files; otherwise it throws BACKUP_DAMAGED. It never removes
  * `newest`, a later backup, backups of other clusters, or files that Quorate has not written. `scopeOf` says what
  * the other lines of the cluster mean.
@@ -192,7 +200,7 @@ function keepOf(context: BackupContext): Keep | 'all' {
 export async function removeOld(
   storage: RetainingStorage,
   newest: Manifest,
-  keep: Keep,
+  keeps: Keep | readonly Keep[],
   signal?: AbortSignal,
   scopeOf?: (folders: readonly BackupFolder[]) => Promise<Scope>,
 ): Promise<Retained> {
@@ -208,11 +216,13 @@ export async function removeOld(
   for (const folder of own.slice(0, own.indexOf(replacement)).reverse())
     older.push(await describeOld(storage, folder, signal));
   const shared = older.filter(({ index }) => index <= sharedUpTo);
-  const choice =
+  const choose = (keep: Keep): Choice =>
     typeof keep === 'number'
       ? chooseByNumber(older, newest, keep, scope)
       : chooseByPeriod(older, newest, keep, scope);
-  const kept = [...choice.kept, ...shared];
+  const choices = [keeps].flat().map(choose);
+  const kept = [...new Set(choices.flatMap((choice) => choice.kept)), ...shared];
+  const keptOfDisplaced = Math.max(...choices.map((choice) => choice.keptOfDisplaced));
   const needed = foldersThatContinue(newest, [replacement, ...kept], [replacement, ...older]);
   const unwanted = older.filter((folder) => !kept.includes(folder));
   const removable = unwanted.filter(({ name }) => !needed.has(name));
@@ -222,7 +232,7 @@ export async function removeOld(
   // The backups that another cluster has added to a retired line must not displace this cluster's own from before.
   const past = abandoned.filter(({ cluster, index }) => index <= (ownPast[cluster] ?? -1));
   for (const group of [past, abandoned.filter((folder) => !past.includes(folder))])
-    await removeAbandoned(storage, group, newest, choice.keptOfDisplaced, signal);
+    await removeAbandoned(storage, group, newest, keptOfDisplaced, signal);
   return { isDone: removable.length === unwanted.length };
 }
 

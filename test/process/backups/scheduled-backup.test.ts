@@ -116,6 +116,31 @@ test('three members with one directory make each backup once, whoever leads, and
   expect((await node.status()).databases).toEqual(expect.arrayContaining(['app', 'Shop.2']));
 });
 
+test('a member that takes the backups over deletes none that another member keeps, until that one is removed', async () => {
+  const place = file('differing');
+  const finished = (): string[] => backupsIn(place).filter((name) => !name.endsWith('.partial'));
+  const first = await start('k1', { everyMs: 1_000, to: place, keep: '30d' });
+  await first.database('app').execute('create table t (v)');
+  const oldest = await eventually('a backup', async () => finished().at(0));
+  const second = await start('k2', { everyMs: 1_000, to: place, keep: 1 }, [first.address]);
+  await start('k3', undefined, [first.address]);
+  await eventually('three voters', async () => {
+    const members = await second.cluster.members();
+    return members.filter(({ role }) => role === 'voter').length === 3 || undefined;
+  });
+  await nodes.shift()?.close();
+  const seen = new Set(finished());
+  const before = seen.size;
+  await eventually('three backups by the second member', async () => {
+    for (const name of finished()) seen.add(name);
+    return seen.size >= before + 3 || undefined;
+  });
+  expect(finished()).toContain(oldest);
+
+  await second.cluster.remove(first.id);
+  await eventually('a single backup', async () => finished().length === 1 || undefined);
+});
+
 test('S3: old backups are removed, a failed upload is reported and retried, and a restore takes the requested backup', async () => {
   const logged: string[] = [];
   const to = 's3://bucket/production';
