@@ -7,6 +7,7 @@ export * from './description.ts';
 export * from './dqlite/newer-syntax.ts';
 export * from './dropped-table.ts';
 export * from './full-text.ts';
+export * from './given-rowids.ts';
 export * from './hidden-rowid.ts';
 export * from './index-definition.ts';
 export * from './insert-probe.ts';

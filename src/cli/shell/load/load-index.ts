@@ -3,7 +3,7 @@ import { QuorateError, type Value } from '../../../common/base/index.ts';
 import { quoteIdentifier } from '../../../common/sql/index.ts';
 import { DumpedIndex, type ExternalIndex } from '../../../host/index.ts';
 import { computedColumns, fts5Command, keepsNumbers, loadUnchanged } from './external-index.ts';
-import type { KeptRowids } from './rowids.ts';
+import { type KeptRowids, mayBeReordered } from './rowids.ts';
 import { countRows } from './tables.ts';
 
 const ROWIDS_PER_STATEMENT = 10_000;
@@ -103,13 +103,6 @@ async function* rowsAs(
     const rowid = rowidOf(own, position++);
     if (rowid !== undefined) yield [rowid, ...rest];
   }
-}
-
-/** The dumps of sqlite3, and ours up to 0.6.0, may list a table's rows in the order of an index that has all stored columns. */
-async function mayBeReordered(connection: Executor, table: string): Promise<boolean> {
-  const covering = `SELECT 1 FROM pragma_index_list(?1) AS list WHERE NOT partial AND NOT EXISTS (
-    SELECT name FROM pragma_table_info(?1) EXCEPT SELECT name FROM pragma_index_info(list.name))`;
-  return (await connection.first(covering, [table])) !== undefined;
 }
 
 function indexOnly(

@@ -41,6 +41,13 @@ export async function mayReferTo(
   }
 }
 
+/** The dumps of sqlite3, and ours up to 0.6.0, may list a table's rows in the order of an index that has all stored columns. */
+export async function mayBeReordered(connection: Queries, table: string): Promise<boolean> {
+  const covering = `SELECT 1 FROM pragma_index_list(?1) AS list WHERE NOT partial AND NOT EXISTS (
+    SELECT name FROM pragma_table_info(?1) EXCEPT SELECT name FROM pragma_index_info(list.name))`;
+  return (await connection.first(covering, [table])) !== undefined;
+}
+
 /** Knows which tables have the rowids that they had in the source of a dump. */
 export class KeptRowids {
   /** The tables that the dump has filled, and whether its INSERTs name the rowid. */

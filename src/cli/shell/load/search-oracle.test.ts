@@ -126,6 +126,51 @@ test.skipIf(!hasSqlite3).each([
   expect(loaded).toEqual({ text, error: '' });
 });
 
+describe.skipIf(!hasSqlite3)('a virtual table that a trigger fills', () => {
+  const FTS = 'fts5(id UNINDEXED, body)';
+  const BY_ROWID = 'own(rowid, id, body) VALUES(new.rowid, new.id, new.body)';
+  const JOIN = 'SELECT post.id, own.rowid FROM post JOIN own ON own.rowid = post.rowid ORDER BY 1;';
+  const source = (module: string, insert: string, deleted: string, key = 'TEXT'): string => `
+    CREATE TABLE post(id ${key} PRIMARY KEY, body);
+    CREATE VIRTUAL TABLE own USING ${module};
+    CREATE TRIGGER added AFTER INSERT ON post BEGIN INSERT INTO ${insert}; END;
+    CREATE TRIGGER gone AFTER DELETE ON post BEGIN DELETE FROM own WHERE rowid = old.rowid; END;
+    INSERT INTO post VALUES(1, 'apple'), (2, 'banana'), (3, 'cherry');
+    DELETE FROM post WHERE id = ${deleted};\n`;
+
+  test.each([
+    ['fts', FTS, BY_ROWID],
+    ['rtree', 'rtree(id, x0, x1)', 'own SELECT NEW._rowid_, 0, 1'],
+  ])('is refused if the dump renumbers the rows that it refers to: %s', async (name, ...parts) => {
+    const sql = source(...parts, '1');
+    const { error } = await world.run(`lost-${name}`, sqlite3(`${sql}.dump`));
+    expect(error).toMatch(/^NOT_SUPPORTED: the trigger added .* of post in own.*--preserve-rowids/);
+    const dump = sqlite3(`${sql}.dump --preserve-rowids`);
+    const expected = { text: '2|2\n3|3\n', error: '' };
+    expect(await world.run(`lost-${name}`, dump + JOIN)).toEqual(expected);
+  });
+
+  test.each([
+    ['gapless', source(FTS, BY_ROWID, '3'), JOIN],
+    ['gapless-rtree', source('rtree(id, x0, x1)', 'own VALUES(new.rowid, 0, 1)', '3'), JOIN],
+    ['integer-key', source(FTS, BY_ROWID, '1', 'INTEGER'), JOIN],
+    [
+      'joined-by-key',
+      source(FTS, 'own VALUES(new.id, new.body); SELECT new.rowid', '1'),
+      'SELECT * FROM post JOIN own USING (id) ORDER BY 1;',
+    ],
+  ])('loads if no number that it needs has changed: %s', async (name, sql, look) => {
+    const expected = { text: sqlite3(sql + look), error: '' };
+    expect(await world.run(name, sqlite3(`${sql}.dump`) + look)).toEqual(expected);
+    expect(await world.run(`${name}-script`, `BEGIN;${sql}COMMIT;${look}`)).toEqual(expected);
+  });
+
+  test('is not refused in a script that fills it through the trigger', async () => {
+    const script = `BEGIN;${source(FTS, BY_ROWID, '1')}COMMIT;${JOIN}`;
+    expect(await world.run('by-trigger', script)).toEqual({ text: '2|2\n3|3\n', error: '' });
+  });
+});
+
 const TABLES = `CREATE VIRTUAL TABLE search USING fts5(body, content = post);
   CREATE TABLE post(id INTEGER PRIMARY KEY, body, draft);`;
 const TRIGGER = `CREATE TRIGGER added AFTER INSERT ON post WHEN NOT new.draft

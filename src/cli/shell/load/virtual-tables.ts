@@ -22,6 +22,7 @@ import { contentInsert } from './content-rows.ts';
 import { forEachLiteralRow } from './exact-values.ts';
 import { fts5Command, indexedRows } from './external-index.ts';
 import { loadIndex } from './load-index.ts';
+import { checkSameRowids, triggersOnLostRowids } from './rowid-triggers.ts';
 import { KeptRowids } from './rowids.ts';
 import { columnNames } from './tables.ts';
 
@@ -45,6 +46,8 @@ interface ShadowedTable {
     connection: DatabaseConnection,
     rowids: KeptRowids,
   ): readonly string[] | Promise<readonly string[]>;
+  /** Whether the table stores its rows itself, and the dump's shadow tables had some. */
+  hasDumpedRows?(): boolean;
   /** Whether the script has inserted values into the virtual table itself, as some tools do, without their rowids. */
   hasRowsWithoutIds?: boolean;
 }
@@ -125,7 +128,7 @@ export class VirtualTables {
   }
 
   async #finish(): Promise<string[]> {
-    const tables = [...this.#tables.values()];
+    const tables = [...this.#tables];
     const bare = [...this.#awaitingShadowTables].join(', ');
     for (const known of [this.#tables, this.#shadows, this.#awaitingShadowTables, this.#created])
       known.clear();
@@ -139,8 +142,24 @@ export class VirtualTables {
     const connection = await this.#connection();
     await this.#insertPostponedRows();
     const statements: (readonly string[])[] = [];
-    for (const table of tables) statements.push(await table.finish(connection, this.#rowids));
+    for (const [name, table] of tables)
+      statements.push(await this.#finishTable(connection, name, table));
     return statements.flat();
+  }
+
+  /** Returns the statements that are left to run. Throws NOT_SUPPORTED if the table may now point at other rows. */
+  async #finishTable(
+    connection: DatabaseConnection,
+    name: string,
+    table: ShadowedTable,
+  ): Promise<readonly string[]> {
+    const statements = await table.finish(connection, this.#rowids);
+    if (!table.hasDumpedRows?.()) return statements;
+    const triggers = await triggersOnLostRowids(connection, name, this.#rowids);
+    if (triggers.length === 0) return statements;
+    for (const statement of statements) await connection.execute(statement);
+    for (const trigger of triggers) await checkSameRowids(connection, name, trigger);
+    return [];
   }
 
   /** If the script has already created all shadow tables of a virtual table, drops them and returns their rows, by suffix. */
@@ -244,6 +263,7 @@ function tableWithContent(
       return [emptied(table), insert];
     },
     finish: () => [],
+    hasDumpedRows: () => hasOwnRows,
   };
 }
 
@@ -322,5 +342,6 @@ function rtreeTable(name: string, coordinates: number, isInteger: boolean): Shad
       });
       return inserts.length === 0 ? [] : [emptied(table), ...inserts];
     },
+    hasDumpedRows: () => leaves.size > 0,
   };
 }

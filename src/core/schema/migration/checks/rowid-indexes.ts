@@ -1,12 +1,8 @@
 import {
-  find,
   foldCase,
   fts5Option,
-  isAt,
-  nameAt,
   outdatedFullTextIndexes,
-  ROWID_NAMES,
-  wordsOf,
+  tablesGivenRowids,
 } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
 import type { Catalog, SchemaObject } from '../catalog.ts';
@@ -29,7 +25,7 @@ export function rowidIndexesOf(table: string, now: Catalog, before: Catalog): Ro
   const triggers = [...before.objects, ...now.objects].filter(
     (each) => each.type === 'trigger' && each.table === table,
   );
-  const filled = triggers.flatMap(tablesGivenRowids);
+  const filled = triggers.flatMap(({ definition }) => tablesGivenRowids(definition));
   return now.objects.flatMap((index): RowidIndex[] => {
     if (index.storage !== 'virtual' || index.name === table) return [];
     const source = fts5Option(index.definition, 'content');
@@ -47,18 +43,4 @@ export function rowidIndexesOf(table: string, now: Catalog, before: Catalog): Ro
 export function canRebuild(sql: InternalSql, { written, definition }: SchemaObject): boolean {
   const isExternal = Boolean(fts5Option(definition, 'content'));
   return isExternal && readableColumns(sql, written, 'table') !== undefined;
-}
-
-/** Returns the tables into which a trigger inserts `new.rowid`. The authorizer does not say where a value goes. */
-function tablesGivenRowids({ definition }: SchemaObject): string[] {
-  const words = wordsOf(definition);
-  return words.flatMap((_, at) => {
-    if (!isAt(words, at, 'into')) return [];
-    const insert = words.slice(at, find(words, [';'], at));
-    const hasRowid = insert.some(
-      ({ written }, i) =>
-        isAt(insert, i - 2, 'new', '.') && ROWID_NAMES.includes(foldCase(written)),
-    );
-    return hasRowid ? nameAt(insert, 1).name : [];
-  });
 }
