@@ -4,6 +4,7 @@ import { withoutBreakpoints } from './drizzle.ts';
 import { refuseSettings } from './flyway.ts';
 import { gooseUp } from './goose.ts';
 import { fileOptions, ignoredOptions, withoutJudgedKind } from './header.ts';
+import { hiddenByComment } from './hidden-statements.ts';
 import { refuseUnsupportedChangesets } from './liquibase.ts';
 import type { MigrationFile } from './order.ts';
 import { folderError, readText } from './text.ts';
@@ -21,11 +22,12 @@ export async function readMigration(
   refuseUnsupportedChangesets(read);
   const options = fileOptions(read.source, read.text, kindInName);
   const up = upSection(read, format);
+  const doubt = hiddenByComment(read.text) ?? up.doubt;
   // Repeatable SQL runs again, so it is never applied for good.
-  if (isRepeatable && up.doubt) throw folderError(read.source, `${up.doubt.text}: ${up.doubt.fix}`);
+  if (isRepeatable && doubt) throw folderError(read.source, `${doubt.text}: ${doubt.fix}`);
   const sql = withoutJudgedKind(up.sql);
   const misreadSql = up.misreadSql && withoutJudgedKind(up.misreadSql);
-  const notices = [...ignoredOptions(read.text, sql), ...(up.doubt ? [up.doubt] : [])];
+  const notices = [...ignoredOptions(read.text, sql), ...(doubt ? [doubt] : [])];
   const hasJudgedKind = withoutJudgedKind(read.text) !== read.text;
   const isUnwritten = hasJudgedKind && statementStart(sql) === sql.length;
   return {
