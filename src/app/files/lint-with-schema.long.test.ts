@@ -62,6 +62,10 @@ it('a backfill misses rows that older code inserts, unless a trigger fills them'
   expect(codes(column)).toEqual(['D5']);
   const trigger = 'create trigger t_b after insert on t begin update t set b = a; end';
   expect(codes(`${column}; ${trigger}`)).toEqual([]);
+  const others = `create table log(id);
+    create trigger logged after insert on t begin insert into log values (new.id); end;
+    create trigger touched after update of a on t begin update t set b = 1 where id = new.id; end`;
+  expect(codes(`${column}; ${others}`)).toEqual(['D5']);
 });
 
 it.each([

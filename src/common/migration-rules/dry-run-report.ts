@@ -24,6 +24,7 @@ export interface DryRunReport {
  */
 export interface TableFacts {
   readonly name: string;
+  /** Whether a trigger updates the table after an INSERT, as one must that fills a column of new rows. */
   readonly hasTrigger: boolean;
   /** Whether the table is STRICT; undefined for a virtual table. */
   readonly isStrict?: boolean | undefined;

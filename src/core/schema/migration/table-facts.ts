@@ -1,5 +1,5 @@
 import type { TableFacts } from '../../../common/migration-rules/index.ts';
-import { namesIn } from '../../../common/sql/index.ts';
+import { classify, isAt, namesIn, splitTrigger, wordsOf } from '../../../common/sql/index.ts';
 import { type Catalog, indexedWords, type SchemaObject } from './catalog.ts';
 import type { LostColumns } from './checks/lost-columns.ts';
 import { lostRules } from './lost-rules.ts';
@@ -27,7 +27,7 @@ export function tableFacts(
       const notCopied = lostColumns.of(name);
       return {
         name,
-        hasTrigger: objects.some(({ type }) => type === 'trigger'),
+        hasTrigger: objects.some(fillsNewRows),
         isStrict: before.tables.get(name)?.isStrict,
         dependents: [...new Set(keys.map(({ child }) => child))],
         lost: objects.flatMap((each) =>
@@ -38,6 +38,16 @@ export function tableFacts(
         lostRules: lostRules(name, before, after),
       };
     });
+}
+
+/** Whether the object is a trigger that updates its own table after an INSERT. */
+function fillsNewRows({ type, table, definition }: SchemaObject): boolean {
+  if (type !== 'trigger') return false;
+  const { head, statements } = splitTrigger(definition);
+  const words = wordsOf(head);
+  const isOnInsert = words.some((_, at) => isAt(words, at, 'after', 'insert', 'on'));
+  const updates = statements.map(classify).filter(({ kind }) => kind === 'update');
+  return isOnInsert && updates.some(({ target }) => target?.name === table);
 }
 
 /** An index is not missed if one of its columns is gone, or a key serves in its place. */
