@@ -9,9 +9,15 @@ export const UNANNOUNCED_RELEASE = 8;
 /** Stands for all releases before that one, since they cannot be told apart. Delete this and its checks in 0.10.0. */
 export const RELEASE_BEFORE_UNANNOUNCED = 7;
 
-/** Whether this release works with a node or client of that one. Each works with the previous and the next release. */
-export function isSupportedRelease(release: number): boolean {
-  return Math.abs(release - RELEASE) <= 1;
+/** Whether the release `own` works with a node or client of that one. Each works with the previous and the next release. */
+export function isSupportedRelease(release: number, own: number = RELEASE): boolean {
+  return Math.abs(release - own) <= 1;
+}
+
+/** Whether nodes of these versions, such as 0.9.1, are known not to work together. */
+export function areVersionsApart(one: string, other: string): boolean {
+  const [release, own] = [one, other].map((version) => Number(/^0\.(\d+)\./.exec(version)?.[1]));
+  return Number.isInteger(release + own) && !isSupportedRelease(release, own);
 }
 
 /** Says why the client or node `peer` is refused. A remedy should follow. */
