@@ -138,7 +138,9 @@ test('a member that takes the backups over deletes none that another member keep
   expect(finished()).toContain(oldest);
 
   await second.cluster.remove(first.id);
-  await eventually('a single backup', async () => finished().length === 1 || undefined);
+  await eventually('the deletion of the oldest backup', async () => {
+    return !finished().includes(oldest) || undefined;
+  });
 });
 
 test('S3: old backups are removed, a failed upload is reported and retried, and a restore takes the requested backup', async () => {
