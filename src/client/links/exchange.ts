@@ -8,7 +8,7 @@ import {
   type Value,
   withResolvers,
 } from '../../common/base/index.ts';
-import { type ExtensionRequest, ExtensionRowsReader } from '../../common/wire/index.ts';
+import { type ExtensionRequest, ExtensionRowsReader, ROWS_MORE } from '../../common/wire/index.ts';
 import type { Call, EndListener } from '../call.ts';
 import { NotAnswered } from '../call-errors.ts';
 import type { RowsHandler, RunRequest, RunResponse } from './link.ts';
@@ -187,6 +187,10 @@ export class Exchange implements Pending, Waiter, EndListener {
     if (run === undefined) return;
     if (this.refused !== undefined) {
       this.#credit();
+      return;
+    }
+    if (this.#readers.length > 0 && this.#handler?.takesEncoded?.(batch) === true) {
+      if (batch.at(-1) === ROWS_MORE) this.#credit();
       return;
     }
     this.#readers[statementIndex] ??= new ExtensionRowsReader(run.integers);

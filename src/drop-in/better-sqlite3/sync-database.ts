@@ -123,8 +123,8 @@ export class SyncDatabase implements Types.Database {
     const { connection, safeIntegers } = this.#handle;
     const values = parameterNames(sql).map(() => null);
     this.#handle.log(sql, values);
-    const { columns, rows } = connection.run(sql, values, { bigints: safeIntegers, rows: 'all' });
-    return rows.map(flatRows(columns, safeIntegers));
+    const form = { bigints: safeIntegers, rows: 'all' } as const;
+    return connection.query(sql, values, form, (columns) => flatRows(columns, safeIntegers));
   }
 
   async backup(file: string, given?: unknown): Promise<Types.BackupProgress> {

@@ -4,7 +4,13 @@ import { expanded, NO_ROWS, parameterNames } from '../bridge/index.ts';
 import type * as Types from './better-sqlite3-types.ts';
 import { boundValues, switchOf } from './checked-arguments.ts';
 import type { Handle } from './handle.ts';
-import { driverValue, expandedRows, flatRows, type RowMaker } from './row-makers.ts';
+import {
+  driverValue,
+  expandedRows,
+  flatRows,
+  type RowMaker,
+  toDriverValues,
+} from './row-makers.ts';
 
 type Mode = 'flat' | 'pluck' | 'expand' | 'raw';
 
@@ -80,8 +86,9 @@ export class Statement implements Types.Statement {
   #rows(wanted: 'all' | 'first', values: readonly Value[]): unknown[] {
     this.#handle.log(this.#sql, values);
     const form = { bigints: this.#isSafe, rows: wanted };
-    const { columns, rows } = this.#handle.connection.query(this.#sql, values, form);
-    return rows.length === 0 ? [] : rows.map(this.#rowMaker(columns));
+    return this.#handle.connection.query(this.#sql, values, form, (columns) =>
+      this.#rowMaker(columns),
+    );
   }
 
   #iterated(values: readonly Value[]): Iterator<unknown> {
@@ -98,7 +105,7 @@ export class Statement implements Types.Statement {
       case 'pluck':
         return (row) => driverValue(row[0], isSafe);
       case 'raw':
-        return (row) => row.map((value) => driverValue(value, isSafe));
+        return (row) => toDriverValues(row, isSafe);
       case 'expand':
         return expandedRows(this.#handle.connection.columns(this.#sql), isSafe);
     }

@@ -3,7 +3,7 @@ import { types } from 'node:util';
 import type { ColumnOrigin } from '../../app/index.ts';
 import { copyOfBytes, isBytes, isInt64, type Value } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
-import { driverValue, flatRows } from '../better-sqlite3/row-makers.ts';
+import { flatRows, toDriverValues } from '../better-sqlite3/row-makers.ts';
 import { NO_ROWS, parameterNames, type SyncConnection } from '../bridge/index.ts';
 import { notSupported, SqliteError } from './libsql-errors.ts';
 
@@ -71,14 +71,15 @@ export class LibsqlStatement {
 
   #rowMaker(columns: readonly string[]): (row: Value[]) => object {
     const isSafe = this.#isSafe;
-    if (this.#isRaw) return (row) => row.map((value) => driverValue(value, isSafe));
+    if (this.#isRaw) return (row) => toDriverValues(row, isSafe);
     return flatRows(columns, isSafe) as (row: Value[]) => object;
   }
 
   #rows(wanted: 'all' | 'first', args: readonly unknown[]): object[] {
     const form = { bigints: this.#isSafe, rows: wanted };
-    const { columns, rows } = this.#connection.query(this.#sql, this.#begin(args), form);
-    return rows.map(this.#rowMaker(columns));
+    return this.#connection.query(this.#sql, this.#begin(args), form, (columns) =>
+      this.#rowMaker(columns),
+    );
   }
 
   get(...args: unknown[]): unknown {

@@ -7,7 +7,7 @@ import {
   type Value,
   withResolvers,
 } from '../../common/base/index.ts';
-import type { RunResult } from '../protocol.ts';
+import type { QueryResult } from '../protocol.ts';
 import { RowDigest } from './row-digest.ts';
 import { RowSpool } from './row-spool.ts';
 
@@ -15,8 +15,6 @@ import { RowSpool } from './row-spool.ts';
 export const AHEAD_BYTES = 2 ** 20;
 /** A query waits this long for its loop to take a batch. After `transactionIdleMs`, its node could end it. */
 export const PAUSE_MS = 2_000;
-
-type Rows = Pick<RunResult, 'columns' | 'rows'>;
 
 interface Batch {
   readonly rows: Value[][];
@@ -56,7 +54,7 @@ export class IteratedQuery implements RowOverflow {
   #repeated: RowDigest | undefined;
   #attempts = 0;
   #columns: readonly string[] = [];
-  #end: { readonly result: Rows } | { readonly error: unknown } | undefined;
+  #end: { readonly result: QueryResult } | { readonly error: unknown } | undefined;
   #changed = withResolvers<void>();
 
   constructor({ clock, streams, resultBytes, spool = new RowSpool() }: IterationOptions) {
@@ -81,7 +79,7 @@ export class IteratedQuery implements RowOverflow {
   }
 
   /** Starts the query, and returns its first rows. `execute` must make this object the statement's overflow. */
-  async first(execute: (signal: AbortSignal) => Promise<Rows>): Promise<Rows> {
+  async first(execute: (signal: AbortSignal) => Promise<QueryResult>): Promise<QueryResult> {
     execute(this.#abort.signal).then(
       (result) => this.#finish(this.#repeated === undefined ? { result } : { error: changed() }),
       (error: unknown) => this.#finish({ error }),
@@ -203,7 +201,7 @@ export class IteratedQuery implements RowOverflow {
     this.#abort.abort();
   }
 
-  #finish(end: { readonly result: Rows } | { readonly error: unknown }): void {
+  #finish(end: { readonly result: QueryResult } | { readonly error: unknown }): void {
     this.#end ??= end;
     this.#cancelPause();
     this.#wake();

@@ -1,10 +1,13 @@
 import { rmSync } from 'node:fs';
+import process from 'node:process';
 import { afterAll, afterEach, expect, test } from 'vitest';
+import { ENCODED_BYTES_MAX } from '../../../src/drop-in/thread/result-batches.ts';
 import { DropInProject, quiet } from '../../support/processes/drop-in-project.ts';
 import { freePort, NodeProcess } from '../../support/processes/processes.ts';
 import { Program } from '../../support/processes/program.ts';
 
-/* `iterate()` in programs with an embedded node. An endless query shows that it streams, and that leaving the loop ends it. */
+/* Large results in programs with an embedded node. An endless query shows that `iterate()` streams,
+ * and that leaving the loop ends it. */
 
 const PATIENT = { timeout: 300_000 };
 const project = new DropInProject().link();
@@ -13,7 +16,7 @@ afterEach(() => Program.killAll());
 afterAll(() => rmSync(project.root, { recursive: true }));
 
 const PRELUDE = `
-  import { equal, throws } from 'node:assert/strict';
+  import { deepStrictEqual, equal, ok, throws } from 'node:assert/strict';
   import { writeSync } from 'node:fs';
   import { DatabaseSync } from 'node:sqlite';
   import Database from 'better-sqlite3';
@@ -30,11 +33,72 @@ const PRELUDE = `
     throw new Error('the rows end before ' + to);
   };`;
 
-test('each driver streams, and ends a query that its loop has left', PATIENT, async () => {
+/** Counts the undecoded batches that reach the program's thread. It must be loaded before Quorate. */
+const COUNT_BATCHES = `
+  import threads from 'node:worker_threads';
+  const { receiveMessageOnPort } = threads;
+  globalThis.batches = 0;
+  threads.receiveMessageOnPort = (port) => {
+    const received = receiveMessageOnPort(port);
+    batches += received?.message?.value?.batches?.filter(ArrayBuffer.isView).length ?? 0;
+    return received;
+  };`;
+
+async function succeedsAlone(directory: string, code: string): Promise<void> {
   const address = `127.0.0.1:${await freePort()}`;
-  const program = project.start(
-    `${PRELUDE}
-    for (const Driver of [Database, DatabaseSync, Libsql]) {
+  const env = { QUORATE_DIR: directory, QUORATE_ADDRESS: address, QUORATE_PEERS: address };
+  const node = [
+    process.execPath,
+    '--import',
+    `data:text/javascript,${encodeURIComponent(COUNT_BATCHES)}`,
+  ];
+  const finished = await project.start(PRELUDE + code, env, node).finish(PATIENT.timeout);
+  expect(quiet(finished)).toMatchObject({ code: 0, stderr: '' });
+}
+
+test('rows that cross the bridge undecoded have the values that were stored', PATIENT, () =>
+  succeedsAlone(
+    'encoded',
+    `const kinds = [
+      () => null, (n) => BigInt(n), (n) => n, (n) => -n / 7 - 1, (n) => 2n ** 63n - BigInt(n + 1),
+      (n) => 'aé😀'.repeat(n % 23), (n) => Buffer.alloc(n % 131, n),
+    ];
+    const stored = Array.from({ length: 6000 }, (_, n) => [1, 2, 3].map((step) => kinds[(n * step + step) % 7](n)));
+    const db = new Database('encoded.db', options).exec('CREATE TABLE t (a, b, c)');
+    const insert = db.prepare('INSERT INTO t VALUES (?, ?, ?)');
+    db.transaction(() => { for (const row of stored) insert.run(row); })();
+
+    const check = (statement, convert) => {
+      const before = batches;
+      deepStrictEqual(statement.all().map(Object.values), stored.map((row) => row.map(convert)));
+      ok(batches > before, 'no batch was left undecoded');
+    };
+    // This is too slow for the paths of short queries.
+    const sql = 'SELECT * FROM t WHERE length(hex(zeroblob(rowid))) > 0 ORDER BY rowid';
+    check(db.prepare(sql).safeIntegers(), (value) => value);
+    check(db.prepare(sql), (value) => (typeof value === 'bigint' ? Number(value) : value));
+    check(new Libsql('encoded.db').prepare(sql).safeIntegers().raw(), (value) => value);
+    const node = new DatabaseSync('encoded.db', { ...options, readBigInts: true }).prepare(sql);
+    check(node, (value) => (Buffer.isBuffer(value) ? new Uint8Array(value) : value));
+    for (const { a } of db.prepare(sql).all()) if (Buffer.isBuffer(a)) equal(a.buffer.byteLength, a.length);`,
+  ),
+);
+
+test('the rows beyond the limit for undecoded batches follow in their order', PATIENT, () =>
+  succeedsAlone(
+    'limited',
+    `const count = ${Math.ceil((1.2 * ENCODED_BYTES_MAX) / 100_000)};
+    const rows = new Database('limited.db', options).prepare(\`WITH RECURSIVE c (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c)
+      SELECT i, zeroblob(100000) FROM c LIMIT \${count}\`).raw().all();
+    deepStrictEqual(rows.map(([i, blob]) => [i, blob.length]), Array.from({ length: count }, (_, at) => [at + 1, 100000]));
+    ok(batches > 0, 'no batch was left undecoded');`,
+  ),
+);
+
+test('each driver streams, and ends a query that its loop has left', PATIENT, () =>
+  succeedsAlone(
+    'streamed',
+    `for (const Driver of [Database, DatabaseSync, Libsql]) {
       for (const file of ['streamed.db', ':memory:']) {
         const db = new Driver(file, options);
         db.exec('CREATE TABLE IF NOT EXISTS t (x)');
@@ -64,10 +128,8 @@ test('each driver streams, and ends a query that its loop has left', PATIENT, as
     const failing = node.prepare(\`WITH RECURSIVE c (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c)
       SELECT i, zeroblob(200), iif(i = 20000, json('{'), 0) FROM c\`);
     throws(() => read(failing.iterate(), 1, 20000), /malformed JSON/);`,
-    { QUORATE_DIR: 'alone', QUORATE_ADDRESS: address, QUORATE_PEERS: address },
-  );
-  expect(await program.finish(PATIENT.timeout).then(quiet)).toMatchObject({ code: 0, stderr: '' });
-});
+  ),
+);
 
 test('a query on the embedded node continues without a leader', PATIENT, async () => {
   const ports = [await freePort(), await freePort(), await freePort()];
