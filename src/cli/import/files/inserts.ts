@@ -14,6 +14,8 @@ interface Shape {
   readonly head: string;
   readonly sql: string;
   readonly fields: readonly Field[];
+  /** Returns the SQL for several rows. It fails at any conflict, whatever the table says about conflicts. */
+  sqlFor(rows: number): string;
 }
 
 interface Field {
@@ -23,7 +25,7 @@ interface Field {
   readonly convert: CellConverter;
 }
 
-/** A converted row. The node runs consecutive ones with the same SQL in one loop. */
+/** A converted row. */
 export interface Insert extends StatementText {
   readonly parameters: { readonly kind: 'positional'; readonly values: readonly Value[] };
   readonly line: number;
@@ -84,11 +86,7 @@ export class Inserts {
         choices.push(`column ${name}: ${convert.choice.replace('WHAT', () => this.#label(name))}`);
     }
     if (choices.length > 0) throw new UsageError(choices.join('; '));
-    const into = `INSERT INTO ${quoteIdentifier(this.#file.table)}`;
-    const head = `${into}(${fields.map(({ name }) => quoteIdentifier(name))}) VALUES`;
-    const sql =
-      fields.length === 0 ? `${into} DEFAULT VALUES` : `${head}(${fields.map(() => '?')})`;
-    const shape = { head, sql, fields };
+    const shape = shapeOf(this.#file.table, fields);
     this.#shapes.set(columns, shape);
     return shape;
   }
@@ -104,6 +102,23 @@ export class Inserts {
   #label(column: string): string {
     return `${this.#file.table}.${column}`;
   }
+}
+
+function shapeOf(table: string, fields: readonly Field[]): Shape {
+  const names = fields.map(({ name }) => quoteIdentifier(name));
+  const hasValues = fields.length > 0;
+  const into = `INTO ${quoteIdentifier(table)}${hasValues ? `(${names})` : ' DEFAULT'} VALUES`;
+  const row = hasValues ? `(${fields.map(() => '?')})` : '';
+  const sqlByRows: string[] = [];
+  return {
+    head: `INSERT ${into}`,
+    sql: `INSERT ${into}${row}`,
+    fields,
+    sqlFor(rows) {
+      sqlByRows[rows] ??= `INSERT OR ABORT ${into}${Array(rows).fill(row)}`;
+      return sqlByRows[rows];
+    },
+  };
 }
 
 function shown(cell: Cell): string {

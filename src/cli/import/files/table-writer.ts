@@ -1,8 +1,9 @@
-import { type DatabaseConnection, importBatch } from '../../../client/index.ts';
+import { type DatabaseConnection, failureDetails, importBatch } from '../../../client/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
 import { formatLiteral, quoteIdentifier } from '../../../common/sql/index.ts';
 import { isForeignKeyViolation } from '../../loading/missing-references.ts';
 import { explainRefusal } from '../../loading/refused-write.ts';
+import { combined } from './combined-inserts.ts';
 import type { Insert } from './inserts.ts';
 
 /** Inserts rows within the open transaction, and names the line of one that SQLite refuses. */
@@ -16,8 +17,23 @@ export class TableWriter {
     this.#table = table;
   }
 
+  /** If SQLite refuses combined rows, they are sent singly. That finds the line, and follows the table's ON CONFLICT. */
   async write(inserts: readonly Insert[]): Promise<void> {
     if (inserts.length === 0) return;
+    const statements = combined(inserts);
+    try {
+      await importBatch(this.#connection, statements);
+    } catch (error) {
+      if (!(error instanceof QuorateError)) throw error;
+      if (!isOfStatement(error)) throw at(`at line ${inserts[0].line}`, error);
+      if (failureDetails(error)?.inTransaction !== false) return await this.#writeSingly(inserts);
+      // A trigger's RAISE(ROLLBACK) has ended the transaction.
+      const { firstLine, lastLine } = statements[error.statementIndex];
+      throw at(`line ${firstLine}${lastLine > firstLine ? ` to ${lastLine}` : ''}`, error);
+    }
+  }
+
+  async #writeSingly(inserts: readonly Insert[]): Promise<void> {
     try {
       await importBatch(this.#connection, inserts);
     } catch (error) {
@@ -35,15 +51,12 @@ export class TableWriter {
   }
 
   async #withLine(error: QuorateError, inserts: readonly Insert[]): Promise<QuorateError> {
-    const isOfRow = error.code.startsWith('SQLITE_') && error.statementIndex !== undefined;
-    const failed = (message: string): QuorateError =>
-      new QuorateError(error.code, message, { cause: error, outcome: error.outcome });
-    if (!isOfRow) return failed(`at line ${inserts[0].line}: ${error.message}`);
+    if (!isOfStatement(error)) return at(`at line ${inserts[0].line}`, error);
     const { line, shape, parameters } = inserts[error.statementIndex];
     const rows = [`(${parameters.values.map(formatLiteral)})`];
     const write = { table: this.#table, head: shape.head, rows };
     const { message } = await explainRefusal(this.#connection, write, error);
-    return failed(`line ${line}: ${message}`);
+    return at(`line ${line}`, error, message);
   }
 
   /**
@@ -67,4 +80,13 @@ export class TableWriter {
     }
     return keys.length > 0;
   }
+}
+
+function isOfStatement(error: QuorateError): error is QuorateError & { statementIndex: number } {
+  return error.code.startsWith('SQLITE_') && error.statementIndex !== undefined;
+}
+
+function at(place: string, error: QuorateError, message = error.message): QuorateError {
+  const { code, outcome } = error;
+  return new QuorateError(code, `${place}: ${message}`, { cause: error, outcome });
 }

@@ -546,3 +546,19 @@ longTest.each<[string, string, string]>([
   expect(error).toContain(message);
   expect((await world.run(`i${databases}`, 'select count(*) from item')).text).toBe('0\n');
 });
+
+test("rows follow the table's ON CONFLICT, and those of its triggers", async () => {
+  const table = `create table item(id integer primary key on conflict replace, name unique on conflict ignore, price);
+create table seen(n unique);
+create trigger noting after insert on item begin insert or ignore into seen values (1); end;`;
+  const { text } = await load('id,name\n1,a\n2,a\n1,b\n3,c\n', '', table);
+  expect(text).toBe('1|b|\n3|c|\n0\n');
+});
+
+test('no row is stored after a trigger has rolled the transaction back', async () => {
+  const table = `${TABLE} create trigger guard before insert on item when new.id = 2
+begin select raise(rollback, 'not this one'); end;`;
+  const { error } = await load('id\n1\n2\n3\n', '', table);
+  expect(error).toContain('line 2 to 4: not this one; nothing was imported');
+  expect((await world.run(`i${databases}`, 'select count(*) from item')).text).toBe('0\n');
+});
