@@ -26,5 +26,11 @@ test.skipIf(missing !== undefined && !interoperabilityRequired)(
     writeFileSync(path, 'n,s\n1,a\n2,b\n3,c\n4,d\n');
     expect(await shell(`.import --from-line 4 "${path}" t`)).toBe('');
     expect(await shell('SELECT group_concat(n || s) FROM t')).toBe('1a,2b,3c,4d');
+
+    // The conflict is in a later statement of the batch, which is then sent again row by row.
+    await shell('CREATE TABLE late(n INTEGER UNIQUE ON CONFLICT IGNORE, s TEXT)');
+    writeFileSync(path, `n,s\n${',a\n'.repeat(1_000)}1,b\n1,c\n`);
+    expect(await shell(`.import "${path}" late`)).toBe('');
+    expect(await shell('SELECT count(*), max(s) FROM late')).toBe('1001|b');
   },
 );
