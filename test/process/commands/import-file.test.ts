@@ -107,6 +107,7 @@ test('a pipe that shows too late that its empty cells are NULL is refused', asyn
   };
   const said = expect.stringMatching(/line 303 .* since line 2 .*--null ''; nothing was imported/);
   expect(await run('1,')).toEqual({ code: 1, said });
+  expect(await run('1,', '--from-line', '300')).toEqual({ code: 1, said });
   expect(await run('1,', '--null', '')).toMatchObject({ code: 0 });
   // An empty number is NULL in either case.
   expect(await run(',a')).toMatchObject({ code: 0 });

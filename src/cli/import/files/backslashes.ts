@@ -3,7 +3,7 @@ import { QuorateError } from '../../../common/base/index.ts';
 import type { Layout } from './csv-layout.ts';
 import { type CsvRow, textOf } from './csv-reader.ts';
 import type { FileImport } from './options.ts';
-import type { Cell } from './rows.ts';
+import { type Cell, EMPTY_STRING } from './rows.ts';
 
 /** All that these programs write. */
 const ESCAPES: ReadonlyMap<string, string> = new Map([
@@ -17,12 +17,15 @@ const ESCAPES: ReadonlyMap<string, string> = new Map([
   ['\\v', '\v'],
 ]);
 const ESCAPED_NULL = '\\N';
+/** The last line of the data that `pg_dump` writes. */
+const END_OF_DATA = '\\.';
 const SEQUENCE = /\\.?/gs;
 
 /** Returns the cells of a row with their escape sequences decoded. Throws TEXT_UNREADABLE. */
-export function unescaped({ line, cells }: CsvRow): Cell[] {
+export function unescaped({ line, cells }: CsvRow, { nullText }: FileImport): Cell[] {
   return cells.map(textOf).map((cell, index) => {
     if (cell === ESCAPED_NULL) return null;
+    if (cell === '') return nullText === '' ? null : EMPTY_STRING;
     return cell.replace(SEQUENCE, (sequence) => {
       const character = ESCAPES.get(sequence);
       if (character !== undefined) return character;
@@ -37,7 +40,10 @@ export function unescaped({ line, cells }: CsvRow): Cell[] {
 /** A backslash at the end of a cell shows nothing, since MySQL's INTO OUTFILE writes one before a tab or a line break. */
 function showsPlainBackslash({ cells }: CsvRow): boolean {
   const isPlain = (sequence: string): boolean => sequence.length > 1 && !ESCAPES.has(sequence);
-  return cells.some((cell) => cell !== ESCAPED_NULL && textOf(cell).match(SEQUENCE)?.some(isPlain));
+  return cells
+    .map(textOf)
+    .filter((cell) => cell !== ESCAPED_NULL && cell !== END_OF_DATA)
+    .some((cell) => cell.match(SEQUENCE)?.some(isPlain));
 }
 
 /**

@@ -32,13 +32,13 @@ export async function columnsOf(
   return columns;
 }
 
-/** Limits the rows that are read, so that a large table with few times is not scanned. */
+/** Limits the rows that are read, so that a large table with few times is not scanned. An index would begin with the NULLs. */
 async function timesIn(
   connection: DatabaseConnection,
   table: string,
   column: string,
 ): Promise<string[]> {
-  const first = `SELECT ${quoteIdentifier(column)} AS time FROM ${quoteIdentifier(table)} LIMIT ${SAMPLE_TIMES}`;
+  const first = `SELECT ${quoteIdentifier(column)} AS time FROM ${quoteIdentifier(table)} NOT INDEXED LIMIT ${SAMPLE_TIMES}`;
   const rows = await connection.query<{ text: string }>(
     `SELECT CAST(time AS TEXT) AS text FROM (${first}) WHERE time <> ''`,
   );

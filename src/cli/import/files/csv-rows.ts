@@ -49,6 +49,10 @@ class CsvRows implements FileRows {
     this.newColumns = isNew ? layout.columns : undefined;
   }
 
+  get infersNulls(): boolean {
+    return this.#emptyCells.areNull;
+  }
+
   lookAhead(): Promise<void> {
     return this.#emptyCells.lookAhead(this.#text, this.#rowsIn(this.#text.reread()));
   }
@@ -84,8 +88,8 @@ class CsvRows implements FileRows {
     this.#emptyCells.observe(rows);
     for (const row of rows) {
       this.#backslashes.check(row);
-      if (row.line < this.#file.fromLine) continue;
       this.#emptyCells.noteUse(row);
+      if (row.line < this.#file.fromLine) continue;
       const isComplete = row.cells.length === columns.length;
       if (isEmptyRow(row) && !(isComplete && this.#keepsEmptyRows)) this.#emptyRows++;
       else {
@@ -103,7 +107,7 @@ class CsvRows implements FileRows {
   }
 
   #cellsOf(row: CsvRow): readonly Cell[] {
-    if (this.#file.hasEscapes) return unescaped(row);
+    if (this.#file.hasEscapes) return unescaped(row, this.#file);
     return this.#emptyCells.areNull ? row.cells.map((cell) => cell || null) : row.cells;
   }
 

@@ -60,7 +60,7 @@ export class EmptyCells {
     if (this.areNull && this.#affectedLine !== undefined) throw this.#tooLate();
   }
 
-  /** Call this for each row that is imported or skipped. */
+  /** Call this for each row that is imported or skipped, also by an earlier run that `--from-line` continues. */
   noteUse(row: CsvRow): void {
     if (!this.#hasBare || this.#affectedLine !== undefined || this.#isSettled) return;
     const { columns } = this.#layout;

@@ -84,6 +84,7 @@ async function store(
     signal?.throwIfAborted();
     await transactions.commit();
   } catch (error) {
+    if (source.rows.infersNulls && isNullRefused(error)) throw withNullRemedy(error);
     // Only a deferred key fails with SQLite's own error. The others have their line already.
     throw isForeignKeyViolation(error)
       ? await withLine(error, file, text.canReread, table, connection)
@@ -121,6 +122,16 @@ async function overlapped<T>(
   } finally {
     await using;
   }
+}
+
+function isNullRefused(error: unknown): error is QuorateError {
+  const cause = error instanceof QuorateError ? error.cause : undefined;
+  return cause instanceof QuorateError && cause.extendedCode === 'SQLITE_CONSTRAINT_NOTNULL';
+}
+
+function withNullRemedy(error: QuorateError): QuorateError {
+  const message = `${error.message}. Empty cells were read as NULL, because the file writes empty strings as "". To keep them as empty strings, pass --null with a text that no cell has, such as --null NULL`;
+  return new QuorateError(error.code, message, { cause: error, outcome: error.outcome });
 }
 
 /** Extends the foreign key error of a failed COMMIT with the line and column at fault, or else with the stored rows. */

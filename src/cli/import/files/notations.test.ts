@@ -62,6 +62,17 @@ describe('times', () => {
       expect(await load(FILE, COLUMNS, options)).toEqual(rows(`${stored},NULL`));
   });
 
+  test('of a type with a precision are kept with the option that the error names', async () => {
+    const columns = 'a TIMESTAMP(3), b TEXT';
+    const option = /pass (--store .*);/.exec((await load(FILE, columns)).error)?.[1];
+    expect(await load(FILE, columns, option)).toEqual(rows("'2026-07-01 12:00:00',''"));
+  });
+
+  test('follow the first rows of the table, even if an index begins with NULLs', async () => {
+    const stored = [`'2020-01-02 03:04:05', 1)${', (NULL, 2)'.repeat(1000)}, (NULL, 3`];
+    expect((await load(FILE, 'a DATETIME UNIQUE, b TEXT', '', stored)).error).toBe('');
+  });
+
   test.each([
     ['DATETIME', ["'2020-01-02 03:04:05'", 'NULL', "''"], "'2026-07-01 12:00:00'", true],
     ['DATETIME', ['1577934245000'], '1782907200000', true],
@@ -99,6 +110,16 @@ describe('backslashes', () => {
     expect(error).toMatch(/line 2, column 2: \\U is not an escape sequence/);
   });
 
+  test('are refused in a data file of pg_dump, which ends with \\.', async () => {
+    const { error } = await load('x\t\\N\n\\.\n\n\n', COLUMNS, '--skip 0');
+    expect(error).toContain('line 1, column 2: \\N may be an escape sequence');
+  });
+
+  test.each(['', '--null \\N'])('tell NULL from strings with --escapes %s', async (option) => {
+    const printed = await load('a\tb\tc\n\t\\N\t\\\\N\n', 'a, b, c', `--escapes ${option}`);
+    expect(printed).toEqual(rows("'',NULL,'\\N'"));
+  });
+
   test('are data between commas, and in a file that has one that is no escape', async () => {
     expect(await load('a,b\nx,C:\\temp\n', COLUMNS)).toEqual(rows("'x','C:\\temp'"));
     const paths = 'x\tC:\\temp\ny\tC:\\New\n';
@@ -123,6 +144,13 @@ describe('empty cells', () => {
     const file = gzipSync(`a,b\nx,\n,\n1,2\n3,4\n${FILLING}y,""`);
     const wanted = rows("'x',NULL", 'NULL,NULL', "'1','2'", "'3','4'");
     expect(await load(file, COLUMNS, options)).toEqual(wanted);
+  });
+
+  test('that NOT NULL refuses are kept with the option that the error names', async () => {
+    const [file, columns] = ['a,b\nx,\n"",y\n', 'a TEXT, b TEXT NOT NULL'];
+    const { error } = await load(file, columns);
+    expect(error).toMatch(/line 2: NOT NULL .* Empty cells were read as NULL.* --null NULL/);
+    expect(await load(file, columns, '--null NULL')).toEqual(rows("'x',''", "'','y'"));
   });
 
   test.each([

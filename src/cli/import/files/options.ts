@@ -63,6 +63,7 @@ function hasEscapesIn(input: CommandInput): boolean | undefined {
 export function fileImportOf(input: CommandInput, path: string, table: string): FileImport {
   const hasEscapes = hasEscapesIn(input);
   const impliedSeparator = hasEscapes ? '\t' : input.has('csv') ? ',' : undefined;
+  const nullText = input.text('null');
   return {
     path,
     table,
@@ -72,7 +73,8 @@ export function fileImportOf(input: CommandInput, path: string, table: string): 
     separator: input.parsed('separator', parseSeparator) ?? impliedSeparator,
     isCsv: ['separator', 'csv', 'skip', 'no-quotes', 'escapes'].some((name) => input.has(name)),
     skip: input.number('skip', 0, Number.MAX_SAFE_INTEGER),
-    nullText: input.text('null'),
+    // Cells are compared with it when they are decoded, and a decoded \N is a string.
+    nullText: hasEscapes && nullText === '\\N' ? undefined : nullText,
     hasDecimalComma: input.has('decimal-comma'),
     hasPlainQuotes: input.has('no-quotes') || hasEscapes === true,
     hasEscapes,

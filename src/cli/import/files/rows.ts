@@ -23,6 +23,8 @@ export interface FileRow {
 export interface FileRows {
   /** The columns that the file names, if the table does not exist yet. */
   readonly newColumns: readonly TableColumn[] | undefined;
+  /** Whether empty cells are read as NULL although no option says so. */
+  readonly infersNulls?: boolean;
   /** The rows, as they arrive. */
   groups(): AsyncIterable<readonly FileRow[]>;
   /** Returns what was skipped or added so far. */

@@ -130,7 +130,7 @@ describe('a value of a file', () => {
     ],
     ['2026-02-29 14:00Z', 'datetime', { tool: 'knex' }, refusal('calendar')],
     ['2026-07-01 12:00:00', 'datetime', {}, refusal('--store datetime=text')],
-    ['2026-07-01 12:00:00', 'timestamp(3)', {}, refusal("--store 'timestamp(3)'=text")],
+    ['2026-07-01 12:00:00', 'timestamp(3)', {}, refusal("--store 'timestamp(3)=text'")],
     ['2026-07-01 12:00:00', 'datetime', { store: 'text' }, '2026-07-01 12:00:00'],
     [String(NOON_MS), 'datetime', {}, refusal('datetime=ms|seconds')],
     ['45123.5', 'datetime', {}, refusal('spreadsheet')],

@@ -61,8 +61,8 @@ function remedyFor(text: string, kind: Source['kind'], declaredType: string): st
     : `Name your tool with --for, or choose a format ${choose}`;
 }
 
-/** Names the type, so that one option settles all columns like this one. */
+/** Names the type, so that one option settles all columns like this one. `.import` reads quotes only around a whole word. */
 function storeOption(declaredType: string, formats: string): string {
-  const what = /^\w+$/.test(declaredType) ? declaredType : `'${declaredType}'`;
-  return `--store ${what}=${formats}`;
+  const choice = `${declaredType}=${formats}`;
+  return /^\w+$/.test(declaredType) ? `--store ${choice}` : `--store '${choice}'`;
 }
