@@ -119,6 +119,30 @@ test('a transaction that outlives the callback commits only if the lock was rele
   expect(await notes()).toEqual(['released']);
 });
 
+const addTwice = (on: Pick<Lock, 'execute'>) =>
+  expect(on.execute("insert or fail into note (way) values ('late'), ('late')")).rejects.toThrow(
+    'UNIQUE',
+  );
+
+test.each<[string, string[], () => Promise<unknown>]>([
+  ['execute', [], () => addTwice(db)],
+  [
+    'BEGIN on a connection',
+    [],
+    () =>
+      connected(async (on) => {
+        await on.execute('begin');
+        await addTwice(on);
+        await on.execute('commit');
+      }),
+  ],
+  ['transaction', ['late'], () => db.transaction(addTwice)],
+  ['transaction on a connection', ['late'], () => connected((on) => on.transaction(addTwice))],
+])("in a lock's callback, OR FAIL by %s keeps %j", async (_name, kept, write) => {
+  await db.lock("it's", {}, write);
+  expect(await notes()).toEqual(kept);
+});
+
 test.each<[string, () => Promise<unknown>]>([
   ['a result', () => db.execute(`${ADD} returning id, way`)],
   [
