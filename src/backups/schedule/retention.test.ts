@@ -66,10 +66,12 @@ test('KEPT: nothing is removed for a backup that the destination does not list w
   destination.add(1);
   const newest = destination.add(2);
   destination.filesOf(newest).delete('app.sqlite');
-  await expect(removeOld(destination, newest, 1)).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
+  await expect(removeOld(destination, newest, [1])).rejects.toMatchObject({
+    code: 'BACKUP_DAMAGED',
+  });
   expect(destination.indexes).toEqual([1, 2]);
   // Nor does that backup count later.
-  await removeOld(destination, destination.add(3), 2);
+  await removeOld(destination, destination.add(3), [2]);
   expect(destination.indexes).toEqual([1, 3]);
 });
 
@@ -77,9 +79,9 @@ test('TIDY: a backup that lacks one of its databases stays for its usual time, a
   const destination = new Destination();
   const [app] = destination.add(1).databases;
   destination.add(2, { databases: [app, { ...app, name: 'lost', file: 'lost.sqlite' }] });
-  await removeOld(destination, destination.add(3), 2);
+  await removeOld(destination, destination.add(3), [2]);
   expect(destination.indexes).toEqual([1, 2, 3]);
-  await removeOld(destination, destination.add(4), 2);
+  await removeOld(destination, destination.add(4), [2]);
   expect(destination.indexes).toEqual([3, 4]);
 });
 
@@ -87,10 +89,10 @@ test('KEPT: a backup stays while its log reaches further than that of the newest
   const destination = new Destination();
   const [old, newest] = [destination.add(1), destination.add(10)];
   destination.filesOf(old).set(logFileName({ first: 2, last: 15, time: 15_000 }), '');
-  expect(await removeOld(destination, newest, 1)).toMatchObject({ isDone: false });
+  expect(await removeOld(destination, newest, [1])).toMatchObject({ isDone: false });
   expect(destination.indexes).toEqual([1, 10]);
   destination.filesOf(newest).set(logFileName({ first: 11, last: 15, time: 15_000 }), '');
-  expect(await removeOld(destination, newest, 1)).toMatchObject({ isDone: true });
+  expect(await removeOld(destination, newest, [1])).toMatchObject({ isDone: true });
   expect(destination.indexes).toEqual([10]);
 });
 
@@ -100,7 +102,7 @@ test('KEPT: a later backup or upload stays although a slow clock has dated it ea
   destination.add(20, { time: 1_000 });
   const upload = destination.add(30, { time: 2_000 });
   destination.filesOf(upload).set(UPLOAD_PLAN, manifestText(upload)).delete(MANIFEST);
-  await removeOld(destination, newest, 1);
+  await removeOld(destination, newest, [1]);
   expect(destination.indexes).toEqual([10, 20, 30]);
 });
 
@@ -122,7 +124,10 @@ test('KEPT: an interrupted upload keeps its log while that continues the newest 
 
 describe('before a backup', () => {
   async function indexesAfter(storage: Destination, claimIndex: number) {
-    const retention = new Retention({ storage, schedule: {} } as unknown as BackupContext);
+    const retention = new Retention(
+      { storage, schedule: {} } as unknown as BackupContext,
+      async () => [],
+    );
     const { signal } = new AbortController();
     await retention.makeSpace(await storage.folders(), 'one', claimIndex, signal);
     return storage.indexes;
@@ -162,9 +167,9 @@ test.each([0, 1, 2])(
     destination.filesOf(old).set(logFileName({ first: 2, last: 3, time: 3_000 }), '');
     const newest = destination.add(10);
     destination.removals = removals;
-    await expect(removeOld(destination, newest, 1)).rejects.toThrow('interrupted');
+    await expect(removeOld(destination, newest, [1])).rejects.toThrow('interrupted');
     destination.removals = Number.POSITIVE_INFINITY;
-    await removeOld(destination, newest, 1);
+    await removeOld(destination, newest, [1]);
     expect(destination.indexes).toEqual([10]);
   },
 );
@@ -173,7 +178,7 @@ test('a series of extra backups displaces only a quarter of the scheduled ones',
   const destination = new Destination();
   for (let index = 1; index <= 8; index++) destination.add(index);
   for (let index = 9; index <= 20; index++)
-    await removeOld(destination, destination.add(index, { isExtra: true }), 8);
+    await removeOld(destination, destination.add(index, { isExtra: true }), [8]);
   expect(destination.indexes).toEqual([3, 4, 5, 6, 7, 8, 19, 20]);
 });
 
@@ -184,7 +189,7 @@ test('LINE: only scheduled backups displace those of an abandoned line', async (
   for (const index of [10, 20, 30]) {
     const newest = destination.add(index, { cluster: 'oneline2', isExtra: index === 10 });
     const scope = { sharedUpTo: 0, displaced: ['one'], displacingAfter: 0 };
-    await removeOld(destination, newest, 2, undefined, async () => scope);
+    await removeOld(destination, newest, [2], undefined, async () => scope);
     left.push(destination.indexes);
   }
   expect(left).toEqual([
@@ -210,7 +215,7 @@ test('LINE: the backups of a retired copy do not displace those from before a la
   let now = 0;
   const platform = { clock: { now: () => now } };
   const context = { storage: destination, schedule: { keep: 2 }, platform };
-  const retention = new Retention(context as unknown as BackupContext);
+  const retention = new Retention(context as unknown as BackupContext, async () => []);
   for (now of [0, ANSWER_MS]) await retention.apply(newest, new AbortController().signal);
   expect(destination.indexes.filter(Number.isInteger)).toEqual([50, 60, 52]);
 });
@@ -228,7 +233,7 @@ test('LINE: the backups of a retired copy do not displace those from before the 
   let now = 0;
   const platform = { clock: { now: () => now } };
   const context = { storage: destination, schedule: { keep: 3 }, platform, log: () => undefined };
-  const retention = new Retention(context as unknown as BackupContext);
+  const retention = new Retention(context as unknown as BackupContext, async () => []);
   const left: number[][] = [];
   for (const index of [20, 40, 41, 42]) {
     const newest = backupName(destination.add(index, { ...kept, isExtra: index === 20 }));
@@ -277,7 +282,7 @@ describe('with a period to keep (PERIOD)', () => {
   ): Promise<number[]> {
     const whole = { sharedUpTo: 0, displaced: [], displacingAfter: 0, ...scope };
     for (const index of indexes)
-      await removeOld(destination, destination.add(index), PERIOD, undefined, async () => whole);
+      await removeOld(destination, destination.add(index), [PERIOD], undefined, async () => whole);
     return destination.indexes;
   }
 

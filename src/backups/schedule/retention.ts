@@ -94,7 +94,7 @@ export class Retention {
   /** Names the lines that looked unused at the last attempt, and says since when. */
   #unused = { names: '', since: 0 };
 
-  constructor(context: BackupContext, otherKeeps: OtherKeeps = async () => []) {
+  constructor(context: BackupContext, otherKeeps: OtherKeeps) {
     this.#context = context;
     this.#otherKeeps = otherKeeps;
   }
@@ -200,7 +200,7 @@ function keepOf(keep: Exclude<KeepSetting, 'all'>, context: BackupContext): Keep
 export async function removeOld(
   storage: RetainingStorage,
   newest: Manifest,
-  keeps: Keep | readonly Keep[],
+  keeps: readonly Keep[],
   signal?: AbortSignal,
   scopeOf?: (folders: readonly BackupFolder[]) => Promise<Scope>,
 ): Promise<Retained> {
@@ -220,7 +220,7 @@ export async function removeOld(
     typeof keep === 'number'
       ? chooseByNumber(older, newest, keep, scope)
       : chooseByPeriod(older, newest, keep, scope);
-  const choices = [keeps].flat().map(choose);
+  const choices = keeps.map(choose);
   const kept = [...new Set(choices.flatMap((choice) => choice.kept)), ...shared];
   const keptOfDisplaced = Math.max(...choices.map((choice) => choice.keptOfDisplaced));
   const needed = foldersThatContinue(newest, [replacement, ...kept], [replacement, ...older]);

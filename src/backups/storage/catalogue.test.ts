@@ -96,7 +96,7 @@ test.each([1, 2, 5])(
     };
     // The clock was set back after the third. Later backups are another member's.
     const newest = { time: at(2), index: 10, cluster: 'one', period: 0, node: '', databases: [] };
-    await removeOld(storage, newest, keep);
+    await removeOld(storage, newest, [keep]);
     const kept = own.slice(0, keep);
     expect(left).toEqual(new Set([...kept, ...strangers, ...later]));
   },

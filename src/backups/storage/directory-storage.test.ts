@@ -30,10 +30,10 @@ test('a backup is found while files come and go beside it, as when SQLite opens 
   // Listed, and gone when it is looked at.
   symlinkSync('nowhere', join(root, backupName(old), 'app.sqlite-journal'));
   const storage = new DirectoryStorage(root);
-  await removeOld(storage, newest, 24);
+  await removeOld(storage, newest, [24]);
   expect(readdirSync(root).sort()).toEqual([old, newest].map(backupName));
   expect(existsSync(join(root, backupName(old), MANIFEST))).toBe(true);
-  await removeOld(storage, newest, 1);
+  await removeOld(storage, newest, [1]);
   expect(existsSync(join(root, backupName(old), MANIFEST))).toBe(false);
 });
 
@@ -46,7 +46,7 @@ test('a backup that somebody has opened in the Finder is removed completely', as
     writeFileSync(join(folder, MANIFEST), manifestText(manifest));
     for (const file of ['app.sqlite', '.DS_Store']) writeFileSync(join(folder, file), '1');
   }
-  await removeOld(storage, newest, 1);
+  await removeOld(storage, newest, [1]);
   expect(readdirSync(storage.url)).toEqual([backupName(newest)]);
 });
 
@@ -65,7 +65,7 @@ test('old backups are removed even if a storage server has put folders of its ow
     mkdirSync(join(storage.url, name, '@eaDir'), { recursive: true });
     for (const file of ['app.sqlite', MANIFEST]) writeFileSync(join(storage.url, name, file), '1');
   }
-  await removeOld(storage, names[1], 1);
+  await removeOld(storage, names[1], [1]);
   expect(names.map((name) => readdirSync(join(storage.url, backupName(name))).sort())).toEqual([
     ['@eaDir'],
     ['@eaDir', 'app.sqlite', MANIFEST].sort(),
@@ -87,7 +87,7 @@ test('files that a user has put beside a backup remain when the backup is remove
     writeFileSync(join(storage.url, backupName(newest), file), '1');
   // The second time nothing says any more what was in the backup.
   for (let i = 0; i < 2; i++) {
-    await removeOld(storage, newest, 1);
+    await removeOld(storage, newest, [1]);
     expect(readdirSync(folder).sort()).toEqual(strange);
   }
 });

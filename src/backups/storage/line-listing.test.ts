@@ -20,7 +20,7 @@ async function retain(
   const clock = new TestClock();
   const platform = { ...hostReader(storage).platform, clock };
   const context: unknown = { storage, platform, schedule: { keep }, log: () => undefined };
-  const retention = new Retention(context as BackupContext);
+  const retention = new Retention(context as BackupContext, async () => []);
   const { signal } = new AbortController();
   await retention.apply(backupName(newest), signal);
   await clock.advance(waitMs);
