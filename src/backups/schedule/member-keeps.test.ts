@@ -17,12 +17,15 @@ test.each([
 });
 
 test.each([
-  ['still makes backups', 2n, { '--keep': 'all' }, ['all']],
-  ['makes no backups any more', 2n, {}, []],
-  ['is not the node at its address', 9n, {}, ['all']],
-])('AGREED: a member that %s', async (_, id, sharedSettings, keeps) => {
+  ['still makes backups', 2n, { 2: 'all' }, { '--keep': 'all' }, ['all']],
+  ['makes no backups any more', 2n, { 2: 'all' }, {}, []],
+  ['is not the node at its address', 9n, { 2: 'all' }, {}, ['all']],
+  ['keeps fewer than it has recorded', 2n, { 2: 'all' }, { '--keep': '24' }, []],
+  ['has recorded nothing', 2n, {}, { '--keep': '30d' }, ['30d']],
+])('AGREED: a member that %s', async (_, id, records, sharedSettings, keeps) => {
   const commits = { count: 0, totalMs: 0, boundsMs: [], counts: [] };
   const profile = { version: '1', startedAt: 0, at: 0, commits, sharedSettings };
   const statusOf = async () => ({ id, profile });
-  expect(await differingKeeps(24, MEMBERS, new Map([['2', 'all']]), statusOf)).toEqual(keeps);
+  const recorded = new Map(Object.entries(records));
+  expect(await differingKeeps(24, MEMBERS, recorded, statusOf)).toEqual(keeps);
 });

@@ -6,8 +6,9 @@ export type KeepSetting = NonNullable<BackupSchedule['keep']>;
 
 /**
  * Returns the settings of `keep` by which these members differ from `own` (AGREED). `recorded` has them by node id, so a
- * member counts while it is down, which is when another takes its backups over. The record of a member that makes no
- * backups any more stays behind, so it is left out if the member says so. `statusOf` gives undefined for no answer.
+ * member counts while it is down, which is when another takes its backups over. A member that answers counts by what it
+ * says, since a spare, a member of 0.8.0 and one that makes no backups any more do not update their records. `statusOf`
+ * gives undefined for no answer.
  */
 export async function differingKeeps(
   own: KeepSetting,
@@ -16,11 +17,12 @@ export async function differingKeeps(
   statusOf: (address: string) => Promise<Pick<NodeStatusReport, 'id' | 'profile'> | undefined>,
 ): Promise<KeepSetting[]> {
   const asked = members.map(async ({ id, address }) => {
-    const text = recorded.get(String(id));
-    if (text === undefined || text === String(own)) return [];
+    const record = recorded.get(String(id));
+    if (record === String(own)) return [];
     const status = await statusOf(address);
     const settings = status?.id === id ? status.profile?.sharedSettings : undefined;
-    return settings === undefined || '--keep' in settings ? [keepIn(text)] : [];
+    const text = settings === undefined ? record : settings['--keep'];
+    return text === undefined || text === String(own) ? [] : [keepIn(text)];
   });
   return (await Promise.all(asked)).flat();
 }
