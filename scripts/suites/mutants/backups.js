@@ -368,7 +368,7 @@ export const backups = [
     name: 'backups-remove-the-running-upload-of-a-copy',
     rule: 'LINE',
     patches: [[RETENTION, 'if (claimIndex === 0)', 'if (claimIndex >= 0)']],
-    directed: [SIMULATED, 'the upload of a recovered copy'],
+    directed: ['backups/schedule/retention.test.ts', 'an upload beyond the claim stays'],
   },
   {
     name: 'backups-blame-a-clock-for-a-partition',
