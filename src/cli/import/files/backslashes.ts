@@ -49,30 +49,37 @@ function showsPlainBackslash({ cells }: CsvRow): boolean {
 /**
  * Refuses a file that may be in the text format, unless the user has said whether it is. A backslash that begins no escape
  * sequence, as in `C:\Users`, shows that it is not. That has to be in the first rows, or in the first row with a backslash.
+ * A file with commas or semicolons is CSV, so only the format's NULL raises a doubt there.
  */
 export class BackslashCheck {
-  readonly #nullText: string | undefined;
+  readonly #isDoubtful: (cell: string) => boolean;
+  /** The options that read this file in the text format. */
+  readonly #options: string;
   #isSettled: boolean;
 
-  constructor(file: FileImport, { sample, columns }: Layout) {
-    const mayHaveTabs = columns.length === 1 && file.separator === undefined;
-    const mayBeEscaped = sample.separator === '\t' || mayHaveTabs;
-    this.#nullText = file.nullText;
-    this.#isSettled =
-      file.hasEscapes !== undefined || !mayBeEscaped || sample.rows.some(showsPlainBackslash);
+  constructor({ separator, nullText, hasEscapes }: FileImport, { sample, columns }: Layout) {
+    const mayHaveTabs =
+      sample.separator === '\t' || (columns.length === 1 && separator === undefined);
+    const mayBeEscaped = mayHaveTabs || sample.separator === '|';
+    this.#isDoubtful = (cell) =>
+      (mayBeEscaped ? cell.includes('\\') : cell === ESCAPED_NULL) && cell !== nullText;
+    this.#options = mayHaveTabs ? '--escapes' : `--escapes --separator '${sample.separator}'`;
+    this.#isSettled = hasEscapes !== undefined || sample.rows.some(showsPlainBackslash);
   }
 
   /** Throws TEXT_UNREADABLE. */
   check(row: CsvRow): void {
     if (this.#isSettled) return;
-    const cells = row.cells.map(textOf);
-    const index = cells.findIndex((cell) => cell.includes('\\') && cell !== this.#nullText);
+    const index = row.cells.findIndex((cell) => this.#isDoubtful(textOf(cell)));
     if (index < 0) return;
     this.#isSettled = showsPlainBackslash(row);
     if (this.#isSettled) return;
+    const sequence = textOf(row.cells[index]).match(SEQUENCE)?.[0];
+    const ifCsv =
+      sequence === ESCAPED_NULL ? ` If it is CSV with \\N for NULL, pass --null '\\N'.` : '';
     throw new QuorateError(
       'TEXT_UNREADABLE',
-      `line ${row.line}, column ${index + 1}: ${cells[index].match(SEQUENCE)?.[0]} may be an escape sequence. If the file is from PostgreSQL's \\copy without csv, or from mysql --batch, pass --escapes. If backslashes are data, pass --no-escapes`,
+      `line ${row.line}, column ${index + 1}: ${sequence} may be an escape sequence. If the file is from PostgreSQL's \\copy without csv, or from mysql --batch, pass ${this.#options}.${ifCsv} If backslashes are data, pass --no-escapes`,
     );
   }
 }

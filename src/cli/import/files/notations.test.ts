@@ -100,6 +100,16 @@ describe('backslashes', () => {
     expect((await load('a\nx\\\\y\n', 'a TEXT', options)).error).toContain('--escapes');
   });
 
+  test('are not stored undecoded in a file with another separator', async () => {
+    const piped = 'a|b\nx|one\\ttwo\n';
+    expect((await load(piped, COLUMNS)).error).toContain("--escapes --separator '|'");
+    expect(await load(piped, COLUMNS, '--escapes --separator |')).toEqual(rows("'x','one\ttwo'"));
+    const withNull = 'a,b\nx,\\N\n';
+    expect((await load(withNull, COLUMNS)).error).toContain("--null '\\N'");
+    expect(await load(withNull, COLUMNS, '--null \\N')).toEqual(rows("'x',NULL"));
+    expect(await load('a,b\nx,C:\\temp\n', COLUMNS)).toEqual(rows("'x','C:\\temp'"));
+  });
+
   test('are decoded with --escapes, and kept with --no-escapes', async () => {
     const file = 'a\tb\n"q"\t\\N\n\t\n\\\\N\t\\\\n\\t\n';
     const decoded = rows(`'"q"',NULL`, "'',''", "'\\N','\\n\t'");
