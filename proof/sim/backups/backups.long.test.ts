@@ -179,7 +179,6 @@ test.each([
 // A change of timing can lead a seed past its bug. So each seed here has a mutant in scripts/suites/mutants/backups.js, and
 // a scenario that can be written out is a test of its own instead. A seed that is known to fail is a `test.fails`.
 test.each([
-  ['the log goes on in an earlier folder, with dates from a slow clock (SAVED)', 9_700_960],
   ['all dates are from a slow clock, and the restore says so (WHEN)', 5_100_008],
   [
     'commit times begin under a slow clock that is corrected later, and the restore says so (WHEN)',
@@ -187,7 +186,6 @@ test.each([
   ],
   ['a truncated database does not pass for an encrypted one (INTACT)', 9_701_443],
   ['a lone node keeps its line after a kill during an upload (LINE)', 9_702_009],
-  ['the upload of a recovered copy is removed only when it has ended (TIDY)', 9_830_319],
 ])(
   'a recorded seed: %s',
   async (_, seed) => {

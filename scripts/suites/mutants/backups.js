@@ -259,7 +259,7 @@ export const backups = [
         '...own, ...earlier.filter(({ time }) => time >= manifest.time - 10_000)',
       ],
     ],
-    directed: [SIMULATED, 'the log goes on in an earlier folder'],
+    directed: ['backups/storage/log-files.test.ts', 'goes on in an earlier folder'],
   },
   {
     name: 'backups-restore-later-writes-without-a-note',

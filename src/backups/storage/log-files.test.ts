@@ -4,9 +4,11 @@ import {
   isLogFile,
   type LogFile,
   logFileName,
+  logOf,
   parseLogFileName,
   steadyTimes,
 } from './log-files.ts';
+import { backupName, type Manifest } from './manifest.ts';
 
 const file = (first: number, last: number, time = last): LogFile => {
   return { folder: '', name: logFileName({ first, last, time }), first, last, time };
@@ -36,6 +38,18 @@ test('of overlapping files the longest are used, up to the first gap', () => {
   expect(chainFrom(files, 13)).toEqual([]);
   expect(chainFrom(files, 3)).toEqual([]);
   expect(chainFrom([file(1, 100), file(50, 60), file(101, 102)], 1)).toHaveLength(2);
+});
+
+test("a backup's log goes on in an earlier folder, even if that was written with a slow clock", () => {
+  const time = Date.UTC(2026, 11, 20);
+  const folder = (index: number, log: LogFile) => ({
+    name: backupName({ time: time + index * 1_000, index, cluster: '0123456789' }),
+    files: new Map([[log.name, 0]]),
+  });
+  const folders = [folder(10, file(11, 30, time - 3_600_000)), folder(20, file(21, 25, time))];
+  const { chain, hasGap } = logOf(folders, { time, index: 20, logAfter: 20 } as Manifest);
+  expect(chain.map(({ last }) => last)).toEqual([25, 30]);
+  expect(hasGap).toBe(false);
 });
 
 test('times of a clock that was ahead or behind for a while are recognised', () => {
