@@ -192,6 +192,22 @@ test('commit times never decrease: after a step of the clock, an election, a sna
   expect(cluster.node(4n).status().commitAheadMs).toBeGreaterThan(HOUR_MS / 2);
 });
 
+test('a member that is slow to identify itself gets the commit time with its snapshot (M32)', async () => {
+  await cluster.form();
+  cluster.process(1n).wallOffsetMs = HOUR_MS;
+  const aheadMs = Math.floor(cluster.process(1n).clock.wallMs());
+  await lead(1n);
+  await cluster.write();
+  cluster.answersAsC.add(4n);
+  cluster.silentAsC.add(4n);
+  await join(4n);
+  expect(await cluster.commands(4n)).toEqual([]);
+  cluster.answersAsC.delete(4n);
+  await cluster.restart(4n);
+  await lead(4n);
+  expect(commitTimeOf(await cluster.written())).toBeGreaterThanOrEqual(aheadMs);
+});
+
 test.each([1_500, HOUR_MS])(
   'a write after the clock went back by %i ms is later than any time that it has shown (M32)',
   async (stepMs) => {

@@ -1,5 +1,5 @@
 import { type Connection, LIMITS, type NodeId, QuorateError } from '../../../common/base/index.ts';
-import { encodeRaftMessage, LARGE_DATABASES, READS_FORMAT_2 } from '../../../common/wire/index.ts';
+import { encodeRaftMessage, LARGE_DATABASES } from '../../../common/wire/index.ts';
 import { refuseLarge } from '../dqlite/snapshots/size-limit.ts';
 import { noticeMessage } from '../peers/notices.ts';
 import type { SendingNode } from '../peers/transport.ts';
@@ -48,7 +48,8 @@ export async function sendSnapshot(
   const work = recorder.work.begin(`sending a snapshot to ${address}`, 'bytes', contentBytes);
   try {
     const value = node.logFormat.commitMs;
-    if (value > 0 && otherMembers.can(to, READS_FORMAT_2))
+    // A member that was slow to identify itself counts as a C node, and needs the time too. A real one ignores it.
+    if (value > 0)
       connection.writeAll(encodeRaftMessage(noticeMessage(term, { kind: 'commit-time', value })));
     const [head] = encodeRaftMessage({
       type: 'install-snapshot',
