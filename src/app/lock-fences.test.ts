@@ -143,6 +143,14 @@ test.each<[string, string[], () => Promise<unknown>]>([
   expect(await notes()).toEqual(kept);
 });
 
+test('a conflict says so if OR FAIL has kept no rows', async () => {
+  const insert = "insert or fail into note (way) values ('late'), ('late')";
+  await expect(db.lock('a', {}, () => db.execute(insert))).rejects.toThrow('has kept no rows');
+  expect(await notes()).toEqual([]);
+  await expect(db.execute(insert)).rejects.toThrow(/note\.way$/);
+  expect(await notes()).toEqual(['late']);
+});
+
 test.each<[string, () => Promise<unknown>]>([
   ['a result', () => db.execute(`${ADD} returning id, way`)],
   [

@@ -45,7 +45,9 @@ test('a reason that is withheld goes to the log, without flooding it', async () 
   ] as const) {
     instance.nowMs = nowMs;
     instance.state = notReady(reason);
-    expect(await instance.ask('readyz', false)).toBe('503 not ready; the log says why');
+    expect(await instance.ask('readyz', false)).toBe(
+      '503 not ready; see the log, or send a token for the reason',
+    );
   }
   instance.state = SERVING;
   for (let i = 0; i < 2; i++) expect(await instance.ask('readyz', false)).toBe(OK);

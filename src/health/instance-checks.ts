@@ -10,7 +10,7 @@ import { SharedRequest } from '../common/metrics/index.ts';
 
 /** A reason often contains a figure that changes, so a new one is logged at most this often, in ms. */
 const LOG_MS = 10_000;
-const WITHHELD = 'not ready; the log says why';
+const WITHHELD = 'not ready; see the log, or send a token for the reason';
 
 /** What the health checks need to know of a node, or of an application's database. */
 export interface CheckedInstance {

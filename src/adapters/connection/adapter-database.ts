@@ -10,6 +10,7 @@ import {
   type Transactional,
   type TransactionMode,
   type TransactionOptions,
+  withUndoneNote,
 } from '../../client/index.ts';
 import { QuorateError, refuseOtherVersion } from '../../common/base/index.ts';
 import { classify, type StatementKind } from '../../common/sql/index.ts';
@@ -69,16 +70,26 @@ export class AdapterDatabase<D extends object = Row> {
         throw countersLost();
       if (!changesData(sql)) return await on.execute(sql, args, options).catch(harmlessToRepeat);
       if (!this.#settles) return await on.execute(sql, args, options);
-      const write = { statements: [{ sql, args }], options };
-      const sent =
-        checkOf(this.#database, sql) === undefined
-          ? await sendRecorded(this.#database, on, write).catch(asSingleStatement)
-          : undefined;
-      return (
-        sent?.[0] ??
-        (await this.#inTransaction(on, options, (tx) => tx.execute(sql, args, options)))
-      );
+      return await this.#settled(on, sql, args, options).catch((error: unknown) => {
+        throw withUndoneNote(error, sql);
+      });
     });
+  }
+
+  async #settled(
+    on: Transactional<D>,
+    sql: string,
+    args: Args | undefined,
+    options: CallOptions,
+  ): Promise<ResultSet<D>> {
+    const write = { statements: [{ sql, args }], options };
+    const sent =
+      checkOf(this.#database, sql) === undefined
+        ? await sendRecorded(this.#database, on, write).catch(asSingleStatement)
+        : undefined;
+    return (
+      sent?.[0] ?? (await this.#inTransaction(on, options, (tx) => tx.execute(sql, args, options)))
+    );
   }
 
   batch(

@@ -150,3 +150,12 @@ test('quorate_batch_results() fails outside a batch, and without a key', async (
   await expect(database.execute(write('zeroblob(32)'))).rejects.toThrow('only in a write batch');
   await expect(database.batch([write('null')])).rejects.toThrow('a key of 32 bytes');
 });
+
+test('a conflict says so if OR FAIL has kept no rows', async () => {
+  const { adapter, names } = await open();
+  const insert = (verb: string) =>
+    adapter.execute(`${verb} into item values (1, 'a'), (1, 'b')`, [], {});
+  await expect(insert('insert or fail')).rejects.toThrow(/item\.id\. .* has kept no rows/);
+  await expect(insert('insert')).rejects.toThrow(/item\.id$/);
+  expect(await names()).toEqual([]);
+});

@@ -10,7 +10,7 @@ import { healthChecks } from './health-checks.ts';
 const dir = directoryForFile('health-checks');
 const OWN_TOKEN = 'a-token-of-this-node-and-application';
 const FAILING = ['readyz', 'serving', 'available'];
-const WITHHELD = '503 not ready; the log says why\n';
+const WITHHELD = '503 not ready; see the log, or send a token for the reason\n';
 
 test('only the log and callers with a token learn why a check fails, on every port', async () => {
   const http = await freeAddress();

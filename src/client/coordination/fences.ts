@@ -2,7 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { must, QuorateError, sharedValue } from '../../common/base/index.ts';
 import { isInternalName } from '../../common/migration-rules/index.ts';
 import { classify, quoteText } from '../../common/sql/index.ts';
-import { atStatement } from '../call-errors.ts';
+import { atStatement, withUndoneNote } from '../call-errors.ts';
 import type { RowsHandler, RunRequest, RunResponse, StatementText } from '../links/link.ts';
 import { countersOf } from '../links/statement-context.ts';
 import { changesData, textsOf } from '../links/statement-effects.ts';
@@ -97,8 +97,10 @@ export async function sendFenced(
     if (!(error instanceof QuorateError) || error.statementIndex === undefined) throw error;
     const fence = fences.at(error.statementIndex);
     const ownIndex = Math.max(0, error.statementIndex - fences.length);
-    if (fence === undefined || !meansNotHeld(error))
-      throw atStatement(error, run.kind === 'statement' ? undefined : ownIndex);
+    if (fence === undefined || !meansNotHeld(error)) {
+      if (run.kind !== 'statement') throw atStatement(error, ownIndex);
+      throw withUndoneNote(atStatement(error, undefined), run.statements[0].sql);
+    }
     await requireReleased(fence, error);
     const others = fences.filter((each) => each !== fence);
     return await sendFenced(run, others, isDedicated, send);

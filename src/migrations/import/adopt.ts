@@ -122,7 +122,7 @@ function upTo({ namespace, program }: Migrations, at: string): Found {
   if (last < 0) {
     throw new QuorateError(
       'MIGRATION_UNKNOWN',
-      `there is no migration ${at} in namespace '${namespace}'`,
+      `there is no migration ${at} in namespace '${namespace}'. Name the last migration that the database already has`,
     );
   }
   return { migrations: names.slice(0, last + 1), notes: [] };
