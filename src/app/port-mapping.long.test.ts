@@ -104,14 +104,20 @@ test('no node dials itself to assign roles, or to hand its own over', async () =
 });
 
 /** Starts a leader behind a forwarded port, and a stand-by, without which the leader can commit. */
-async function leaderAndStandBy() {
+async function forwardedPort() {
   const [address, bind] = [await freeAddress(), await freeAddress()];
-  const cut = await forward(address, bind);
+  return { address, bind, cut: await forward(address, bind) };
+}
+
+async function leaderAndStandBy() {
+  const { address, bind, cut } = await forwardedPort();
+  const { cut: cutLog, ...standByPort } = await forwardedPort();
   const options = { ...WITH_TOKENS, roles: 'manual', electionTimeoutMs: 20_000 } as const;
   const leader = await start({ ...options, address, bind });
   const reasons: unknown[] = [];
   const standBy = await start({
     ...options,
+    ...standByPort,
     join: [address],
     log: ({ fields }) => reasons.push(fields.reason),
   });
@@ -120,7 +126,7 @@ async function leaderAndStandBy() {
   const { commit } = await leader.cluster.status(address);
   const applied = async () => (await standBy.cluster.status(standBy.address)).applied;
   await expect.poll(applied, SOON).toBeGreaterThanOrEqual(commit);
-  return { leader, standBy, token, cut, reasons };
+  return { leader, standBy, token, cut, cutLog, reasons };
 }
 
 test('a node that cannot reach the leader ends the local reads of a token that its replica lacks', async () => {
@@ -136,14 +142,14 @@ test('a node that cannot reach the leader ends the local reads of a token that i
 });
 
 test('a replica that lags behind does not take a new token for a revoked one', async () => {
-  const { leader, standBy, token } = await leaderAndStandBy();
+  const { leader, standBy, token, cutLog } = await leaderAndStandBy();
   // `cluster.tokens` is the store that the node's ports use, with fewer methods in its public type.
-  const store = leader.cluster.tokens as TokenStore;
+  const store = standBy.cluster.tokens as TokenStore;
   await store.find(token);
   await store.remove('shop');
-  await expect.poll(() => store.revokedOnReplica([token], standBy.address), SOON).toEqual([token]);
-  await leader.cluster.assign(standBy.id, 'spare');
-  const newer = await store.add('newer', { databases: 'shop' });
-  await store.find(newer);
-  expect(await store.revokedOnReplica([newer], standBy.address)).toEqual([]);
+  await expect.poll(() => store.revokedOnReplica([token]), SOON).toEqual([token]);
+  cutLog();
+  const newer = await leader.cluster.tokens.add('newer', { databases: 'shop' });
+  expect(await store.find(newer)).toBeDefined();
+  expect(await store.revokedOnReplica([newer])).toEqual([]);
 });
