@@ -6,10 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { runCommand } from '../support/processes/processes.ts';
 
 const GO_LIBRARIES = '/usr/share/gocode';
-/**
- * No optimisation and no debug information for the libraries. The standard library comes compiled, and flags for
- * `all` or in CGO_CFLAGS would have it compiled again.
- */
+/** Go compiles its standard library too, which takes minutes on a slow and busy machine. */
+const BUILD_MS = 600_000;
+/** No optimisation and no debug information for the libraries. */
 const QUICK_BUILD = [
   '-ldflags=-s -w',
   ...['github.com', 'golang.org', 'gopkg.in'].map(
@@ -57,7 +56,7 @@ export async function buildPeers(): Promise<Peers | string> {
   // The go command takes a directory outside of GOPATH only by a relative path.
   const programs = ['go-driver', 'go-app'].map((name) => `./${relative('.', source(name))}`);
   const build = [go, 'build', ...QUICK_BUILD, '-o', directory, ...programs];
-  const built = await runCommand(build, { env, limitMs: 180_000 });
+  const built = await runCommand(build, { env, limitMs: BUILD_MS });
   if (built.code !== 0) return `no Go programs: ${built.output.trim()}`;
   const [goDriver, goApp] = [join(directory, 'go-driver'), join(directory, 'go-app')];
   const shell = '/usr/bin/dqlite';
