@@ -53,7 +53,7 @@ export const logFormat = [
   {
     name: 'commit-time-lost-with-a-snapshot',
     rule: 'M32',
-    patches: [['core/node/snapshots/sender.ts', 'value > 0 &&', 'value < 0 &&']],
+    patches: [['core/node/snapshots/sender.ts', 'if (value > 0)', 'if (value < 0)']],
     directed: [formatTest, times],
   },
   {
