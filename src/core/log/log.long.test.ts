@@ -75,6 +75,7 @@ it('accepts as many small entries at once as a message of a C leader can contain
   const entries = new Array<Entry>(200_000).fill(command(1, 8, 1));
   await log.persist([{ kind: 'append', first: logIndex(1), entries }]);
   await log.close();
-  const { recovered } = await openLog(await openDisk(root));
-  expect(recovered.lastIndex).toBe(200_000);
+  const again = await openLog(await openDisk(root));
+  expect(again.recovered.lastIndex).toBe(200_000);
+  await again.log.close();
 });
