@@ -103,12 +103,12 @@ test('no node dials itself to assign roles, or to hand its own over', async () =
   expect(toItself).toEqual([]);
 });
 
-/** Starts a leader behind a forwarded port, and a stand-by, without which the leader can commit. */
 async function forwardedPort() {
   const [address, bind] = [await freeAddress(), await freeAddress()];
   return { address, bind, cut: await forward(address, bind) };
 }
 
+/** Starts a leader, and a stand-by without which it can commit. Each is behind a forwarded port. */
 async function leaderAndStandBy() {
   const { address, bind, cut } = await forwardedPort();
   const { cut: cutLog, ...standByPort } = await forwardedPort();
