@@ -9,14 +9,17 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
-import { rename } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { ignore } from '../../src/common/base/index.ts';
 import type * as quorate from '../../src/index.ts';
 import { runCommand } from '../support/processes/processes.ts';
+import {
+  fillCache,
+  installReleasedSqlite,
+  RELEASE_CACHE,
+} from '../support/processes/release-cache.ts';
 
 /** The name and the commit of every release, oldest first. Each has samples in `testdata/releases`. */
 export const RELEASES = {
@@ -33,6 +36,7 @@ export const RELEASES = {
   '0.6.0': '3b6085a2',
   '0.7.0': '287a2d50',
   '0.8.0': '5717f95a',
+  '0.9.0': 'b2d10d5fb',
 } as const;
 
 export type ReleaseName = keyof typeof RELEASES;
@@ -57,7 +61,6 @@ export interface BuiltRelease {
 }
 
 const CHECKOUT = fileURLToPath(new URL('../..', import.meta.url));
-const CACHE = join(CHECKOUT, 'build', 'releases');
 /** The parts of a commit from which it is built. */
 const SOURCES = ['package.json', 'tsconfig.json', 'NOTICE', 'bin', 'scripts', 'src'];
 /** The parts of a build that tests run. */
@@ -68,10 +71,10 @@ const KEPT = ['package.json', 'bin', 'dist/app', 'dist/dashboard', 'dist/sqlite'
  * Throws where that is cut off.
  */
 export async function buildRelease(commit: string, directory: string): Promise<BuiltRelease> {
-  // A release is built with the packages of this checkout, so other packages need another build.
+  // Apart from SQLite, a release is built with the packages of this checkout, so other packages need another build.
   const packages = createHash('sha256').update(readFileSync(join(CHECKOUT, 'package-lock.json')));
-  const cached = join(CACHE, `${commit}-${packages.digest('hex').slice(0, 8)}`);
-  if (!existsSync(cached)) await buildIntoCache(commit, cached);
+  const cached = join(RELEASE_CACHE, `${commit}-${packages.digest('hex').slice(0, 8)}`);
+  await fillCache(cached, (staged) => buildInto(staged, commit));
   cpSync(cached, directory, { recursive: true });
   symlinkSync(join(CHECKOUT, 'node_modules'), join(directory, 'node_modules'));
   return {
@@ -81,19 +84,20 @@ export async function buildRelease(commit: string, directory: string): Promise<B
   };
 }
 
-async function buildIntoCache(commit: string, cached: string): Promise<void> {
-  mkdirSync(CACHE, { recursive: true });
+async function buildInto(staged: string, commit: string): Promise<void> {
   const work = mkdtempSync(join(tmpdir(), 'quorate-release-'));
-  const staged = mkdtempSync(`${cached}.partial-`);
+  const sources = join(work, 'sources');
   try {
-    await build(commit, work);
-    for (const part of KEPT.filter((each) => existsSync(join(work, each)))) {
-      cpSync(join(work, part), join(staged, part), { recursive: true });
+    mkdirSync(sources);
+    // Node looks in the nearer folder first, so the build finds the release's own SQLite, and today's other packages.
+    symlinkSync(await installReleasedSqlite(commit), join(sources, 'node_modules'));
+    symlinkSync(join(CHECKOUT, 'node_modules'), join(work, 'node_modules'));
+    await build(commit, sources);
+    for (const part of KEPT.filter((each) => existsSync(join(sources, each)))) {
+      cpSync(join(sources, part), join(staged, part), { recursive: true });
     }
-    // Another test file may have built the same release meanwhile.
-    await rename(staged, cached).catch(ignore('ENOTEMPTY', 'EEXIST'));
   } finally {
-    for (const each of [work, staged]) rmSync(each, { recursive: true, force: true });
+    rmSync(work, { recursive: true, force: true });
   }
 }
 
@@ -101,7 +105,6 @@ async function build(commit: string, directory: string): Promise<void> {
   const archive = join(directory, 'release.tar');
   await succeed(['git', '-C', CHECKOUT, 'archive', '--output', archive, commit, ...SOURCES]);
   await succeed(['tar', '-xf', archive, '-C', directory]);
-  symlinkSync(join(CHECKOUT, 'node_modules'), join(directory, 'node_modules'));
   // Up to version 0.3.0 the scripts were not sorted into folders.
   const scripts = join(
     directory,

@@ -1,15 +1,16 @@
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DamagedPage, DiskError } from '../../../src/common/base/index.ts';
-import { readSqlite } from '../platform.ts';
+import { PREVIOUS_RELEASE } from '../../../test/interop/earlier-releases.ts';
+import {
+  installReleasedSqlite,
+  SQLITE_PACKAGE,
+} from '../../../test/support/processes/release-cache.ts';
 import type { NodeCode } from '../world/node-code.ts';
-
-/** The commit of the previous release, 0.8.0. */
-const PREVIOUS_RELEASE = '5717f95a';
 
 const ENTRY = `
 export { DamagedPage, DiskError, LIMITS } from './src/common/base/index.ts';
@@ -43,10 +44,16 @@ async function load(): Promise<NodeCode> {
         error instanceof current || Object.prototype.isPrototypeOf.call(prototype, Object(error));
       Object.defineProperty(code[name], Symbol.hasInstance, { value });
     }
-    return { ...code, module: code.compileSqlite(readSqlite()) };
+    return { ...code, module: code.compileSqlite(await readReleasedSqlite()) };
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+async function readReleasedSqlite(): Promise<Uint8Array> {
+  const paths = [await installReleasedSqlite(PREVIOUS_RELEASE)];
+  const { resolve } = createRequire(import.meta.url);
+  return readFileSync(resolve(`${SQLITE_PACKAGE}/sqlite3.wasm`, { paths }));
 }
 
 /** Bundles the release's sources in `directory`, and returns the path of the bundle. */
