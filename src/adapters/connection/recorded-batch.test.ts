@@ -122,15 +122,15 @@ test('errors name only statements of the application', async () => {
   });
 });
 
-test('under a leader that stores no results, a write with rows runs as a transaction', async () => {
+test('under a leader that stores no results, as C dqlite, a write with rows runs as a transaction', async () => {
   const { database, adapter, transaction } = await open();
   const batch = vi.spyOn(database, 'batch');
   const leader = databaseHandleOf(database).context.tracker.leading;
-  Object.assign(leader ?? {}, { storesResults: false });
+  Object.assign(leader ?? {}, { protocol: 'plain' });
   try {
     expect((await adapter.execute(INSERT, ['a'], {})).rows).toEqual([{ id: 1, name: 'a' }]);
   } finally {
-    Object.assign(leader ?? {}, { storesResults: true });
+    Object.assign(leader ?? {}, { protocol: 'extension' });
   }
   expect([batch.mock.calls.length, transaction.mock.calls.length]).toEqual([0, 1]);
 });

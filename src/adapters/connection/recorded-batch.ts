@@ -37,10 +37,8 @@ export async function sendRecorded<D extends object>(
   const { statements, options } = write;
   const { tracker, random } = databaseHandleOf(database).context;
   const key = hasOnlyCounters(write) ? undefined : randomKey(random);
-  const { leading } = tracker;
-  // The leader would refuse the record too, but only after running the write, and later ones would overtake it.
-  if (key !== undefined && leading !== undefined && leading.storesResults !== true)
-    return undefined;
+  // C dqlite would refuse the record too, but only after running the write, and later ones would overtake it.
+  if (key !== undefined && tracker.leading?.protocol === 'plain') return undefined;
   return await Marker.use(database, async (marker) => {
     const recording = marker.statementsFor(key);
     let results: ResultSet<D>[];
