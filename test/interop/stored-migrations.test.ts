@@ -5,6 +5,7 @@ import { directoryForFile } from '../support/temporary-directory.ts';
 import { isSince } from './earlier-releases.ts';
 import {
   BOTH_SIDES,
+  canRelyOnDrop,
   column,
   history,
   INDEXED_ROWS,
@@ -66,7 +67,7 @@ describe.concurrent.each(releasesWith(MIGRATIONS))('the migrations of %s', (rele
     expect(await column(db, OBJECTS)).toEqual(['later', 't']);
   });
 
-  test.runIf(isSince(release, '0.4.0'))(
+  test.runIf(canRelyOnDrop(release))(
     'so does one that relied on the actions of a DROP',
     async () => {
       const db = await deploy('rebuild', rebuild(quorate, LATER));

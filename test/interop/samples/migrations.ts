@@ -1,5 +1,6 @@
 import type * as quorate from '../../../src/index.ts';
 import { eventually } from '../../support/processes/processes.ts';
+import { isSince, type ReleaseName } from '../earlier-releases.ts';
 import type { Sample } from './sample.ts';
 import type { SampleWriter } from './sample-writer.ts';
 
@@ -30,6 +31,11 @@ export function history(of: Library, ...later: quorate.Step[]): quorate.Migratio
     of.batchMigration('0003', { table: 't', key: 'id', rows: 2, run }),
   ];
   return of.defineMigrations({ entries: [...entries, ...later] });
+}
+
+/** Whether a release applies `rebuild`. Later ones refuse it where it is pending. */
+export function canRelyOnDrop(release: ReleaseName): boolean {
+  return isSince(release, '0.4.0') && !isSince(release, '0.9.0');
 }
 
 /** A function that rebuilds a parent table, and puts back only Ada of the two rows that the DROP has deleted. */
@@ -152,7 +158,7 @@ export const MIGRATIONS: Sample = {
     const { library } = writer.release;
     await writer.start();
     await (await writer.deploy('history', history(library))).schema?.wait();
-    if (writer.isSince('0.4.0')) await writer.deploy('rebuild', rebuild(library));
+    if (canRelyOnDrop(writer.name)) await writer.deploy('rebuild', rebuild(library));
     await failBackfill(writer);
     if (writer.isSince('0.1.0-build-4')) {
       await beginChange(writer, 'change', PRICE_TO_CENTS);
