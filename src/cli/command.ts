@@ -36,10 +36,6 @@ export interface Command {
   readonly examples?: readonly string[];
   /** Set for a command group, such as `quorate migrate`. A group has no options of its own. */
   readonly subcommands?: readonly Command[];
-  /** Subcommands that work but are hidden from the group's help. */
-  readonly hiddenSubcommands?: readonly Command[];
-  /** What to do instead, by the name of each subcommand that has been removed. */
-  readonly removedSubcommands?: ReadonlyMap<string, string>;
   run(input: CommandInput): Promise<number>;
 }
 

@@ -10,8 +10,8 @@ export function selectSubcommand(
   command: Command,
   args: readonly string[],
 ): [Command, readonly string[]] {
-  if (command.subcommands === undefined) return [command, args];
-  const subcommands = [...command.subcommands, ...(command.hiddenSubcommands ?? [])];
+  const { subcommands } = command;
+  if (subcommands === undefined) return [command, args];
   // Parse leniently, only to tell option values from the subcommand's name. The subcommand reports mistakes later.
   const options = Object.fromEntries(
     subcommands.flatMap((each) => Object.entries(parseConfig(each.options))),
@@ -26,9 +26,7 @@ export function selectSubcommand(
   }
   const found = subcommands.find(({ name }) => name === word.value);
   if (found === undefined) {
-    const remedy =
-      command.removedSubcommands?.get(word.value) ??
-      `quorate ${command.name} --help lists the actions`;
+    const remedy = `quorate ${command.name} --help lists the actions`;
     throw new UsageError(`there is no command "${command.name} ${word.value}"; ${remedy}`);
   }
   return [found, args.toSpliced(word.index, 1)];

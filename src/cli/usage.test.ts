@@ -105,7 +105,6 @@ describe('wrong use ends with 2, says what is wrong, and prints the usage', () =
     [[...START, '127.0.0.1:9001', '--heartbeat', 'x'], '--heartbeat must be a whole number'],
     [[...START, '127.0.0.1:9001', '--heartbeat', ''], '--heartbeat must be a whole number'],
     [[...START, '127.0.0.1:9001', '--start', 'now'], '--start must be one of'],
-    [[...START, '127.0.0.1:9001', '--start', 'bootstrap'], 'Replace it, and --join, with --peers'],
     [[...START, '127.0.0.1:9001', '--start', 'wait'], '--start wait needs --id'],
     [[...START, '127.0.0.1:9001', '--roles', 'x'], '--roles must be one of'],
     [[...START, '127.0.0.1:9001', '--voters', '0'], '--voters must be a whole number from 1'],
@@ -153,9 +152,7 @@ describe('wrong use ends with 2, says what is wrong, and prints the usage', () =
     [['migrate', 'up', '-m', 'm', '--phase', 'contract'], '--phase must be expand or all'],
     [['migrate', 'up', '-m', 'm', '--timeout', '0'], '--timeout must be a whole number'],
     [['migrate', 'up', '-m', 'm', '--format', 'x'], '--format must be one of'],
-    [['migrate', 'wait', '-d', 'a'], '"migrate wait"; poll quorate migrate status'],
-    [['migrate', 'lint', '-m', 'm'], '"migrate lint"; use quorate migrate check'],
-    [['migrate', 'policy', 'finalize', 'manual', '-s', '127.0.0.1:9001'], 'hold breaking'],
+    [['migrate', 'policy', 'other', 'allow', '-s', '127.0.0.1:9001'], 'the policy name must be'],
     [['migrate', 'check', '-d', 'a'], '--migrations is required'],
     [['migrate', 'verify', '-s', '127.0.0.1:9001'], '--database is required'],
   ])('%j', async (args, message) => {

@@ -17,8 +17,6 @@ import { checkReachable } from '../../host/index.ts';
 import type { HttpOptions } from '../../http/public.ts';
 import { hasReadableBackups } from '../node-options/declarations.ts';
 import { namingFor } from '../node-options/naming.ts';
-import { removedBootstrap } from '../node-options/removed-bootstrap.ts';
-import { isObject } from '../node-options/value-rules.ts';
 import type { AnyNodeOptions, BackupSchedule, StartOptions } from '../options.ts';
 import { checkOptionTypes } from './option-rules.ts';
 import { checkReplicaOptions } from './replica-rules.ts';
@@ -36,8 +34,6 @@ export function checkedOptions(
   configuredBy: ConfiguredBy = 'flags',
 ): StartOptions {
   const naming = namingFor(configuredBy);
-  if (isObject(given) && Reflect.get(given, 'start') === 'bootstrap')
-    throw new QuorateError('OPTIONS', removedBootstrap(termsOf({ naming })));
   checkOptionTypes(given);
   const options = withDefaults(given, naming);
   const terms = termsOf(options);

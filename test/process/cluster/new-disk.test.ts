@@ -150,10 +150,10 @@ test('ready({ local: true }) on a member with an empty disk waits for its data, 
   expect(await read).toEqual([{ text: 'old' }]);
 });
 
-test("start: 'bootstrap' is refused with the upgrade step", async () => {
+test("start: 'bootstrap' is refused, since a node that has lost its disk would create a second cluster", async () => {
   const options = JSON.parse('{ "start": "bootstrap" }');
   await expect(startInProcess(newDirectory(), options)).rejects.toMatchObject({
     code: 'OPTIONS',
-    message: expect.stringMatching(/has been removed.*with peers \(--peers\)/),
+    message: expect.stringMatching(/start.*auto.*wait/),
   });
 });

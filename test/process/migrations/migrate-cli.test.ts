@@ -98,7 +98,7 @@ it('up applies what it may, names the program that blocks the rest, and ends onc
 });
 
 it('a mistyped name or database makes the command fail', async () => {
-  for (const action of ['repair', 'finalize', 'override']) {
+  for (const action of ['repair', 'release', 'override']) {
     const decided = migrate(action, '0003_dorp').finish();
     expect(await decided).toMatchObject({
       code: 1,

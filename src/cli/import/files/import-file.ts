@@ -20,7 +20,7 @@ import { type FileImport, nameOf, STANDARD_INPUT } from './options.ts';
 import { counted, type FileRows } from './rows.ts';
 import { ImportTransactions } from './transactions.ts';
 
-/** The errors of a transaction that is too large, or too long for a token or for a leader of an earlier release. */
+/** The errors of a transaction that is too large, or too long for a token. */
 const TOO_MUCH = /\btransaction(?:TotalMs|Bytes)\b|\bsingleEntryBytes\b/;
 
 export interface ImportContext {
