@@ -14,12 +14,12 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as quorate from '../../src/index.ts';
-import { runCommand } from '../support/processes/processes.ts';
 import {
   fillCache,
   installReleasedSqlite,
   RELEASE_CACHE,
-} from '../support/processes/release-cache.ts';
+} from '../support/launch/release-cache.ts';
+import { runCommand } from '../support/processes/processes.ts';
 
 /** The name and the commit of every release, oldest first. Each has samples in `testdata/releases`. */
 export const RELEASES = {
@@ -43,8 +43,11 @@ export type ReleaseName = keyof typeof RELEASES;
 
 export const RELEASE_NAMES = Object.keys(RELEASES) as ReleaseName[];
 
-/** The commit of the newest release. Tests build no other. */
+/** The commit of the newest release. */
 export const PREVIOUS_RELEASE = RELEASES[RELEASE_NAMES[RELEASE_NAMES.length - 1]];
+
+/** The commit of the release before that one, with which this one does not work. Tests build no older one. */
+export const UNSUPPORTED_RELEASE = RELEASES[RELEASE_NAMES[RELEASE_NAMES.length - 2]];
 
 /** Whether `release` is `first`, or a later one. */
 export function isSince(release: ReleaseName, first: ReleaseName): boolean {

@@ -9,7 +9,7 @@ import { expectSettledWrites } from './settled-writes.ts';
 
 const root = directoryForFile('settled-writes');
 
-test('writes are settled before and after the upgrade of a leader that stores no results, and after a downgrade', async () => {
+test('writes are settled before and after the upgrade of a leader, and after a downgrade', async () => {
   const { program: older } = await buildRelease(PREVIOUS_RELEASE, join(root, 'release'));
   const port = await freePort();
   await using database = connect({ servers: [`127.0.0.1:${port}`], database: 'app' });
@@ -20,7 +20,6 @@ test('writes are settled before and after the upgrade of a leader that stores no
       await leader.stop('SIGKILL');
     });
     await leader.start();
-    // This write is sent before the client knows the leader's release.
     const [, { rows }] = await client.batch(
       [
         'create table if not exists start (n)',

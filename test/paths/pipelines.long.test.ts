@@ -96,13 +96,6 @@ describe.each([
     expect(stack.entriesProposed - before).toBe(5);
   });
 
-  scenario('stay apart under a leader that cannot hold the write lock for them', async () => {
-    stack.withoutHolding();
-    const before = stack.entriesProposed;
-    await Promise.all(upTo(5).map(adding));
-    expect(stack.entriesProposed - before).toBe(5);
-  });
-
   const MISBEHAVIOURS: Record<
     string,
     [run: (tx: Transaction) => Promise<unknown>, isKept: boolean]

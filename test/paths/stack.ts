@@ -233,27 +233,6 @@ export class Stack {
     this.#connections[at].destroy(new Error('reset'));
   }
 
-  /** Lets the leader grant the write lock as older releases do, which know neither pipelined transactions nor moves in parts. */
-  withoutHolding(): void {
-    const [leader] = this.#nodes;
-    const openSession = leader.openSession.bind(leader);
-    leader.openSession = (options) => {
-      const session = openSession(options);
-      const submit = session.submit.bind(session);
-      session.submit = (request, sink) =>
-        submit(request, {
-          rows: (batch) => sink.rows(batch),
-          end: (result) =>
-            sink.end(
-              result.kind === 'done' && result.grant
-                ? { ...result, grant: { ...result.grant, mayHold: false, mayStage: false } }
-                : result,
-            ),
-        });
-      return session;
-    };
-  }
-
   /** Lets time pass until the work is done. Throws if a node has found a broken invariant. */
   async run<T>(work: Promise<T>, beforeStep?: (step: number) => void): Promise<T> {
     let step = 0;

@@ -131,10 +131,4 @@ describe.each([
     expect(await committed).toMatchObject({ outcome: 'rolled-back' });
     expect(await ids()).toEqual([]);
   });
-
-  scenario('under an older leader, a transaction moves before its first savepoint', async () => {
-    stack.withoutHolding();
-    await db.transaction((tx) => tx.savepoint((inner) => add(inner, 1)));
-    expect([...threads]).toEqual(['sql']);
-  });
 });

@@ -5,12 +5,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DamagedPage, DiskError } from '../../../src/common/base/index.ts';
-import { PREVIOUS_RELEASE } from '../../../test/interop/earlier-releases.ts';
 import {
   installReleasedSqlite,
   SQLITE_PACKAGE,
-} from '../../../test/support/processes/release-cache.ts';
+} from '../../../test/support/launch/release-cache.ts';
 import type { NodeCode } from '../world/node-code.ts';
+
+/** The commit of the previous release, 0.9.0. */
+const PREVIOUS_RELEASE = 'b2d10d5fb';
 
 const ENTRY = `
 export { DamagedPage, DiskError, LIMITS } from './src/common/base/index.ts';

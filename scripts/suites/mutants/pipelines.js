@@ -96,12 +96,4 @@ export const pipelines = [
     patches: [[pipelined, 'const CATCH_UP_SHARE = 0.25;', 'const CATCH_UP_SHARE = 4;']],
     directed: [tests, 'never hold up another writer'],
   },
-  {
-    name: 'pipeline-under-an-older-leader',
-    rule: 'M30',
-    patches: [
-      [borrowing, 'this.#writing()?.loan.grant.mayHold === true', 'this.#writing() !== undefined'],
-    ],
-    directed: [tests, 'stay apart under a leader'],
-  },
 ];

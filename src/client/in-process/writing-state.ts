@@ -25,6 +25,8 @@ export class Writing {
   loan: Loan;
   /** The private pages. Until a statement has run, they may be replaced by others of the same `origin`. */
   transaction: LocalTransaction;
+  /** False if this thread could not provide private pages, so that the first statement moves the transaction. */
+  hasPrivatePages = true;
   readonly progress: OpenTransaction;
   /** Time of the last message to a remote leader about the transaction, and the timer for the next. */
   reportedAt: number;

@@ -160,7 +160,7 @@ class RestoreAttempt {
   }
 
   #begin(call: Call): Promise<{ readonly stream: LinkStream; readonly pages: number }> {
-    const { database, source, replaces, tables, expectedContent } = this.#request;
+    const { database, source, replaces, tables } = this.#request;
     const step: RestoreStep =
       typeof source === 'string'
         ? { step: 'begin copy', from: source, replaces, tables }
@@ -172,8 +172,7 @@ class RestoreAttempt {
       try {
         const answer = new JsonResponse();
         await stream.run(this.#runOf(step, answer), call);
-        const { pages, checksContent } = JSON.parse(answer.text);
-        if (expectedContent !== undefined && !checksContent) throw tooOld(endpoint.address);
+        const { pages } = JSON.parse(answer.text);
         return { stream, pages: Number(pages) };
       } catch (error) {
         stream.close();
@@ -309,13 +308,5 @@ function notSupported(address: string): QuorateError {
   return new QuorateError(
     'NOT_SUPPORTED',
     `the leader ${address} runs C dqlite, which cannot restore or copy a database in a running cluster: transfer leadership to a Quorate node`,
-  );
-}
-
-/** Delete this in 0.10.0. */
-function tooOld(address: string): QuorateError {
-  return new QuorateError(
-    'NOT_SUPPORTED',
-    `the leader ${address} runs Quorate 0.8.0, which cannot check that nobody has written to the database meanwhile: finish the upgrade, or transfer leadership to an upgraded node`,
   );
 }

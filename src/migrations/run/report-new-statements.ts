@@ -19,7 +19,7 @@ export function reportNewStatements({ client, participant, clock, closing }: Ins
   let periodBegan = clock.now();
 
   function send(): void {
-    const statements = { all: false, texts: waiting.map((sql) => ({ sql, ageMs: 0 })), long: [] };
+    const statements = { all: false, texts: waiting.map((sql) => ({ sql, ageMs: 0 })) };
     waiting = [];
     const declaration = client.access.declared?.declaration;
     const call = { timeoutMs: TIMEOUT_MS, signal: closing.signal };

@@ -150,18 +150,27 @@ describe.skipIf(postgresProblem !== undefined)(
       expect(await counts(db)).toEqual([0, 0, 0]);
     });
 
-    test('refuses a leader of 0.8.0 before it reads from PostgreSQL', async () => {
-      const pair = await stage.pair(SOURCE, '');
+    test('works with a leader of the previous release, whose import works with this one', async () => {
       const root = directoryForTest('earlier');
-      const { library } = await buildRelease(PREVIOUS_RELEASE, join(root, 'release'));
+      const previous = await buildRelease(PREVIOUS_RELEASE, join(root, 'release'));
       const [dir, address] = [join(root, 'node'), await freeAddress()];
-      await using node = await library.startNode({ dir, address, log: () => undefined });
-      // Reading from PostgreSQL would show that the tables are missing.
-      await node.database(pair.name).execute('create table other (x)');
-      expect(await pair.run('-s', address)).toEqual({
-        code: 1,
-        said: expect.stringContaining('runs Quorate 0.8.0'),
+      await using earlier = await previous.library.startNode({
+        dir,
+        address,
+        log: () => undefined,
       });
+      for (const [program, leader] of [
+        [PROGRAM, earlier],
+        [previous.program, stage.node],
+      ] as const) {
+        const { name, url } = await stage.pair(SOURCE, '');
+        await using db = connect({ servers: [leader.address], database: name });
+        await db.executeMultiple(TARGET);
+        const words = ['import', '-s', leader.address, name, url, '--for', 'sql'];
+        const importing = new Program([process.execPath, program, ...words]);
+        expect(await importing.finish()).toMatchObject({ code: 0 });
+        expect(await counts(db)).toEqual([ROWS, 1, 0]);
+      }
     });
 
     test('survives the death of the leader', async () => {

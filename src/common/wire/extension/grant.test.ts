@@ -4,7 +4,6 @@ import { decodeGrant, encodeGrant, type Grant } from './grant.ts';
 import { ExtensionRowsReader } from './rows.ts';
 
 const GRANT: Grant = {
-  mayHold: true,
   mayStage: true,
   isProven: true,
   takesDelta: true,
@@ -29,6 +28,7 @@ const SENT = {
   ...GRANT,
   loanNumber: undefined,
   turn: 7,
+  mayHold: true,
   counters: ['-9223372036854775808', '1', '5'],
   voters: ['1', '18446744073709551615'],
 };

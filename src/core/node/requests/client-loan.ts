@@ -18,7 +18,7 @@ import type { RequestSession } from './request-session.ts';
 export function grantOf({ raft, epochs }: RequestNode, lent: LentVersion, term: Term): Grant {
   const isPaired = epochs.isCurrent(lent.epoch) && raft.partners.length > 0;
   const voters = isPaired ? raft.voters : [];
-  return { ...lent, term, voters, mayHold: true, mayStage: true, isProven: false };
+  return { ...lent, term, voters, mayStage: true, isProven: false };
 }
 
 /**

@@ -11,7 +11,7 @@ test("a token that reports without end loses its own statements, and no other's 
       { database },
       { id: release, kind: 'client', boot: release, release },
       '',
-      { all: true, texts: [{ sql, ageMs: 0 }], long: [] },
+      { all: true, texts: [{ sql, ageMs: 0 }] },
       { holder: 'token', databases: database, readOnly: false, tenant: database },
     );
   const releasesOf = (database: string) =>

@@ -98,7 +98,7 @@ export class ReportedStatements {
     const isUpdate = report?.all === false;
     const origin = isUpdate ? (wasComplete ? known.origin : undefined) : indexIn(release, from);
     const bit = origin === undefined ? 0n : 1n << BigInt(origin);
-    for (const { sql, ageMs } of [...(report?.texts ?? []), ...(report?.long ?? [])]) {
+    for (const { sql, ageMs } of report?.texts ?? []) {
       const at = now - ageMs;
       const last = statements.get(sql);
       const origins = (last?.origins ?? 0n) | bit;

@@ -131,10 +131,9 @@ export class SchemaParticipants {
       nowMs: clock.wallMs(),
       members: members.known,
       templates: this.templatesToShow(database, rights),
+      // Without it, an instance of 0.9.0 keeps a seed behind a contract by itself, and tells its user to upgrade
+      // the leader. Delete this in 0.11.0.
       followsContracts: true,
-      // A client of 0.8.0 looks for these two. Delete this in 0.10.0.
-      judges: true,
-      runsOnline: true,
     };
   }
 

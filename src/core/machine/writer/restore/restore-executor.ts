@@ -108,7 +108,7 @@ function begin(work: RestoreWork, source: number | PageStore, goal: RestoreGoal)
   if (isFullRestore) checkReplacement(work, pages, pages - database.store.head.pages);
   job.session.dropRestore();
   job.session.restore = new Staging(database.store, source, goal);
-  // Release 0.8.0 ignores `expectedContent`. Delete this in 0.10.0.
+  // Without `checksContent`, an import by 0.9.0 refuses this leader. Delete this in 0.11.0.
   return { pages, checksContent: true };
 }
 

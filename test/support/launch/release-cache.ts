@@ -4,21 +4,26 @@ import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ignore } from '../../../src/common/base/index.ts';
-import { installPackages } from './packages.ts';
+import { installPackages } from '../processes/packages.ts';
 
 export const SQLITE_PACKAGE = '@sqlite.org/sqlite-wasm';
 const CHECKOUT = fileURLToPath(new URL('../../..', import.meta.url));
 /** Keeps what the tests have built or installed for earlier releases. */
 export const RELEASE_CACHE = join(CHECKOUT, 'build', 'releases');
 
+/** Returns the version of `SQLITE_PACKAGE` that the release at `commit` has shipped, such as 3.54.1-build1. */
+export function releasedSqlite(commit: string): string {
+  const manifest = execFileSync('git', ['-C', CHECKOUT, 'show', `${commit}:package.json`]);
+  const { dependencies, devDependencies } = JSON.parse(manifest.toString());
+  return { ...dependencies, ...devDependencies }[SQLITE_PACKAGE];
+}
+
 /**
  * Returns a folder `node_modules` that has only SQLite, in the version that the release at `commit` has shipped. With
  * today's SQLite in both releases, no upgrade test would see two versions work on the same pages.
  */
 export async function installReleasedSqlite(commit: string): Promise<string> {
-  const manifest = execFileSync('git', ['-C', CHECKOUT, 'show', `${commit}:package.json`]);
-  const { dependencies, devDependencies } = JSON.parse(manifest.toString());
-  const version: string = { ...dependencies, ...devDependencies }[SQLITE_PACKAGE];
+  const version = releasedSqlite(commit);
   const cached = join(RELEASE_CACHE, `sqlite-${version}`);
   await fillCache(cached, async (staged) => {
     const { code, output } = await installPackages(staged, [`${SQLITE_PACKAGE}@${version}`]);
