@@ -46,6 +46,7 @@ export type {
   CommonNodeStatus,
   ConcurrentMeasurements,
   ConflictEntry,
+  FailingJob,
   LatencyHistogram,
   LogDowngradeState,
   LongQueue,

@@ -96,6 +96,11 @@ groups:
         expr: max by (job) (quorate_commit_time_ahead_seconds) > 10 and on (job) count by (job) (quorate_backup_lag_seconds)
         for: 1m
         annotations: { summary: 'new writes cannot be restored by their time, because a clock is behind or was ahead', see: 'reference/backup-reference.md#clocks-and-the-precision-of-a-restore' }
+      - alert: QuorateJobFailing
+        # A new leader needs up to 30 s to learn of the job, which must not resolve the alert.
+        expr: max by (job, database, name) (max_over_time(quorate_job_failed_runs[1m])) > 0
+        for: 5m
+        annotations: { summary: 'the scheduled job {{ $labels.name }} in {{ $labels.database }} is failing: run quorate status to see on which instance', see: 'build/jobs.md#find-a-failing-job' }
       - alert: QuorateErrorsLogged
         expr: increase(quorate_log_messages_total{level="error"}[10m]) > 0 or increase(quorate_log_messages_total{level="warn"}[10m]) > 5
         annotations: { summary: '{{ $labels.instance }} has logged errors or repeated warnings: check its log', see: 'operate/troubleshooting.md' }

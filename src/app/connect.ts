@@ -27,7 +27,7 @@ export interface ConnectOptions extends DatabaseOptions {
    * only to servers whose certificate has been verified. The members must run with `acceptTokens`.
    */
   readonly token?: string | undefined;
-  /** Receives a warning while the application waits for a migration (see `schema`). Default: standard error. */
+  /** Receives messages about migrations (see `schema`) and scheduled jobs. Default: warnings go to standard error. */
   readonly log?: LogSink | undefined;
 }
 

@@ -153,7 +153,7 @@ async function openStream(
 
 async function clusterState(): Promise<unknown> {
   const { cluster, address } = leader();
-  const { term, members, databases, longQueues } = await cluster.status(address);
+  const { term, members, databases, longQueues, failingJobs } = await cluster.status(address);
   const digests = await Promise.all(databases.map((name) => cluster.digest(address, name)));
   const weights = [];
   for (const node of nodes.slice(0, 2)) {
@@ -165,7 +165,7 @@ async function clusterState(): Promise<unknown> {
   await ask(admin, { type: 'hello', version: 1 });
   const { heard } = JSON.parse(String((await ask(admin, schemaRequest('shop', 'presence'))).value));
   const data = digests.map(({ sha256 }) => sha256);
-  return { term, members, databases, data, weights, longQueues, heard };
+  return { term, members, databases, data, weights, longQueues, failingJobs, heard };
 }
 
 describe.each([
@@ -221,9 +221,9 @@ describe.each([
     'schema presence': schema('end'),
     'schema statements': schema('end'),
   };
-  const UNANSWERED = /^extension (client|credit|cancel|delayed|member|progress)$/;
+  const UNANSWERED = /^extension (client|credit|cancel|delayed|job|member|progress)$/;
   const APPLICATION =
-    /^(schema|extension (delayed|open-stream|describe)|run (?!borrow|changes|restore))/;
+    /^(schema|extension (delayed|job|open-stream|describe)|run (?!borrow|changes|restore))/;
 
   test.each([
     ["another database's token", { databases: 'blog' }, ANY_TOKEN],

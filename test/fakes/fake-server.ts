@@ -21,7 +21,7 @@ import type { TestNetwork } from './test-network.ts';
 export type RunRequest = Extract<SentRequest, { type: 'run' }>;
 type IdTable = Exclude<
   SentRequest,
-  { type: 'hello' | 'member' | 'client' | 'progress' | 'delayed' }
+  { type: 'hello' | 'member' | 'client' | 'progress' | 'delayed' | 'job' }
 >;
 
 /** One connection as the script of a server sees it. */
@@ -177,6 +177,7 @@ export class FakeServer {
     }
     if (request.type === 'client' || request.type === 'progress' || request.type === 'delayed')
       return;
+    if (request.type === 'job') return;
     if (request.type === 'member') {
       this.namedMembers.push(request.id);
       return;

@@ -255,6 +255,7 @@ export class FakeNode implements NodeServices {
     return this.#change(`transfer ${to}`);
   }
   delayed(): void {}
+  reportJob(): void {}
   async activity(): ReturnType<NodeServices['activity']> {
     return { entries: [], conflicts: [] };
   }

@@ -45,6 +45,7 @@ export function watchedServices(node: NodeServices, arrives: Arrival): NodeServi
     transfer: (to) => node.transfer(to),
     image: (database) => node.image(database),
     activity: () => node.activity(),
+    reportJob: (report) => node.reportJob(report),
     delayed: (database, waitedMs) => node.delayed(database, waitedMs),
     cancel: (id, caller) => node.cancel(id, caller),
     scrub: (index) => node.scrub(index),

@@ -1,7 +1,9 @@
 import { getEventListeners } from 'node:events';
 import { expect, test } from 'vitest';
 import { ProcessClock } from '../../../proof/sim/twins/scheduler.ts';
+import type { World } from '../../../proof/sim/world/world.ts';
 import { story } from '../../../test/support/migrations/copies.ts';
+import type { Logger } from '../../common/base/index.ts';
 import { createClient } from '../client.ts';
 import type { Job, JobOptions } from '../types/index.ts';
 
@@ -169,6 +171,87 @@ test('with runImmediately: false, a new job waits for its time, and a time that 
     await restarted.close();
   }));
 
+/** Returns the time by the leader's clock, in whole seconds as ms. */
+async function nowOf(world: World): Promise<number> {
+  const reader = world.client('reader').database('clock');
+  return Number((await reader.first('select unixepoch() * 1000 as ms'))?.ms);
+}
+
+/** Waits until the leader's clock shows this second, and returns the time of the next full minute. */
+async function atSecond(world: World, second: number): Promise<number> {
+  const now = await nowOf(world);
+  const waitMs = (second * 1_000 - (now % 60_000) + 60_000) % 60_000;
+  await world.sleep(waitMs);
+  return now + waitMs + 60_000 - second * 1_000;
+}
+
+test('a new cron job waits for its time, and one instance logs when that is', () =>
+  story(80, async (world) => {
+    const { scheduler: clock, network, fleet } = world;
+    const lines: string[] = [];
+    const runs: string[] = [];
+    const log: Logger = (level, text) => void lines.push(`${level}: ${text}`);
+    const year = new Date(await nowOf(world)).getUTCFullYear();
+    for (const who of ['a', 'b']) {
+      const place = {
+        network: network.at(who),
+        random: world.stream(who),
+        servers: fleet.addresses,
+      };
+      const database = createClient({ ...place, clock, log }).database('app');
+      const register = (name: string, options: JobOptions): Job =>
+        database.once(name, options, async () => void runs.push(name));
+      register('unset', { cron: '0 0 1 1 *' });
+      register('false', { cron: '0 0 1 1 *', runImmediately: false });
+      register('true', { cron: '0 0 1 1 *', runImmediately: true });
+      register('every', { every: '1d' });
+    }
+    await world.sleep(5_000);
+    expect(runs.sort()).toEqual(['every', 'true']);
+    const waits = `is new, and waits for its first time, ${year + 1}-01-01T00:00:00.000Z`;
+    expect(lines.sort()).toEqual([
+      `info: the scheduled job false ${waits}`,
+      expect.stringContaining(`warn: the scheduled job unset ${waits}. With runImmediately: true`),
+    ]);
+  }));
+
+test('the first time of a cron job is made up for if it passes while no instance runs', () =>
+  story(81, async (world) => {
+    const times: number[] = [];
+    const register = (who: string): Job =>
+      world
+        .client(who)
+        .database('app')
+        .once('report', { cron: '* * * * *' }, async (_, time) => void times.push(time.getTime()));
+    const due = await atSecond(world, 50);
+    const first = register('a');
+    await world.sleep(2_000);
+    await first.close();
+    await world.sleep(20_000);
+    expect(times).toEqual([]);
+    register('b');
+    await world.sleep(2_000);
+    expect(times).toEqual([due]);
+  }));
+
+test('the first time of a cron job is made up for if it passes before the job has reached the database', () =>
+  story(82, async (world) => {
+    const times: number[] = [];
+    const due = await atSecond(world, 57);
+    const blocker = await world.client('blocker').database('app').transaction('write');
+    await blocker.execute('create table t (a)');
+    const database = world.client('a').database('app');
+    database.once(
+      'report',
+      { cron: '* * * * *' },
+      async (_, time) => void times.push(time.getTime()),
+    );
+    await world.sleep(4_500);
+    await blocker.commit();
+    await world.sleep(3_000);
+    expect(times).toEqual([due]);
+  }));
+
 const HOUR_MS = 3_600_000;
 
 /** Returns the cron expression of a weekly job that was last due so many hours ago, and the same for a daily one. */
@@ -176,7 +259,7 @@ function dueBefore(nowMs: number, hours: number) {
   const time = new Date(nowMs - hours * HOUR_MS);
   const cron = `${time.getUTCMinutes()} ${time.getUTCHours()} * * ${time.getUTCDay()}`;
   return {
-    weekly: { cron },
+    weekly: { cron, runImmediately: true },
     daily: { every: '1d', at: time.toISOString().slice(11, 16) },
   } as const;
 }

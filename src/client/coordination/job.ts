@@ -2,14 +2,17 @@ import {
   AN_OBJECT,
   BOOLEAN,
   checkOption,
+  type Logger,
   messageOf,
   onAbort,
   QuorateError,
   refuseUnknownOptions,
 } from '../../common/base/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
+import type { JobReport } from '../../common/wire/index.ts';
 import { Call } from '../call.ts';
 import { hasCode, invalidArgument } from '../call-errors.ts';
+import type { LeaderTracker } from '../links/leader-tracker.ts';
 import type {
   BatchStatement,
   CallOptions,
@@ -17,9 +20,17 @@ import type {
   Job,
   JobOptions,
   Lock,
+  ResultSet,
 } from '../types/index.ts';
 import { isTransient, withTables } from './internal-tables.ts';
-import type { CoordinationDatabase } from './lease.ts';
+import {
+  FAILURES,
+  FailureReporter,
+  MARK_SUCCEEDED,
+  MARK_UNFINISHED,
+  UNFINISHED_TABLE,
+} from './job-failures.ts';
+import { type CoordinationDatabase, LOCK_TABLES } from './lease.ts';
 import type { Locks } from './lock.ts';
 import { type Schedule, scheduleOf } from './schedule.ts';
 
@@ -36,6 +47,8 @@ const RUNS_KEPT = 1_000;
 const GAP = 1_000;
 /** How long `close` waits for a running job to finish, in ms. */
 const CLOSE_MS = 15_000;
+/** Time limit of one attempt to record a run's success, in ms. `close` waits for that too. */
+const RECORD_MS = 5_000;
 
 const JOB_OPTIONS = ['every', 'at', 'cron', 'timeZone', 'runImmediately', 'onError', 'signal'];
 
@@ -46,6 +59,8 @@ const TABLES = [
   `create table if not exists __quorate_job_span (
     name text not null, first integer not null, last integer not null, primary key (name, first)
   ) without rowid`,
+  UNFINISHED_TABLE,
+  ...LOCK_TABLES,
 ];
 const NOW = `select ${NOW_MS} as now`;
 /**
@@ -60,14 +75,14 @@ const HAS_RUN = `(
       and time > run.time - 2 * abs(?2 - run.time) and time < run.time + 2 * abs(?2 - run.time)
     )
   ) or exists (select 1 from __quorate_job_span where name = ?1 and ?2 between first and last))`;
-const BEGUN = `select ${HAS_RUN} as begun`;
+const IS_NEW = 'not exists (select 1 from __quorate_job where name = ?1)';
+const STATE = `
+  select ${HAS_RUN} as begun, ${IS_NEW} as new, failures, instance from (select 1) left join (${FAILURES})`;
 /** Records that a job's run has started. The unique key prevents a second run for the same scheduled time (ONCE). */
 const BEGIN = `
   insert or ignore into __quorate_job (name, time, token) select ?1, ?2, ?5 where not ${HAS_RUN}`;
 /** Marks the time before a new job was registered as done. No lock has the token 0, so no instance runs the job for it. */
-const SKIP_FIRST = `
-  insert into __quorate_job (name, time, token) select ?1, ?2, 0
-  where not exists (select 1 from __quorate_job where name = ?1)`;
+const SKIP_FIRST = `insert into __quorate_job (name, time, token) select ?1, ?2, 0 where ${IS_NEW}`;
 const NEWEST = 'select time, token from __quorate_job where name = ? order by number desc limit 1';
 const OLD = `
   from __quorate_job where name = ?1
@@ -83,8 +98,24 @@ const prune = (intervalMs: number): readonly string[] => [
   `delete ${OLD}`,
 ];
 
-type JobDatabase = CoordinationDatabase & { readonly locks: Locks };
+type JobDatabase = CoordinationDatabase & {
+  readonly locks: Locks;
+  readonly context: {
+    readonly tracker: Pick<LeaderTracker, 'leader'>;
+    readonly log?: Logger | undefined;
+  };
+};
 type JobRun = (lock: Lock, time: Date) => Promise<void>;
+
+/** A job's state in the database, and the time by the leader's clock. */
+interface JobState {
+  readonly now: number;
+  readonly next: number;
+  /** Whether the database has no record of the job. */
+  readonly isNew: boolean;
+  /** Whether a run for the last due time has begun. */
+  readonly hasBegun: boolean;
+}
 
 /** Runs a function on a schedule. Of all instances that register the job, the holder of the job's lock runs it. */
 export class ScheduledJob implements Job {
@@ -94,7 +125,11 @@ export class ScheduledJob implements Job {
   readonly #options: JobOptions;
   readonly #run: JobRun;
   readonly #controller = new AbortController();
+  readonly #runsImmediately: boolean;
+  readonly #reporter: FailureReporter;
   readonly #ended: Promise<void>;
+  /** When this instance registered the job, or last saw its record in the database, by its own monotonic clock. */
+  #knownAt: number;
 
   constructor(database: JobDatabase, name: string, options: JobOptions, run: JobRun) {
     if (typeof run !== 'function')
@@ -104,9 +139,17 @@ export class ScheduledJob implements Job {
     this.#database = database;
     this.#name = name;
     this.#schedule = scheduleOf(options);
-    checkOption('runImmediately', options.runImmediately ?? true, BOOLEAN);
+    this.#runsImmediately = options.runImmediately ?? options.cron === undefined;
+    checkOption('runImmediately', this.#runsImmediately, BOOLEAN);
     this.#options = options;
     this.#run = run;
+    const { clock } = database.context.deadlines;
+    this.#knownAt = clock.now();
+    // The job's loop reports what keeps it from reaching the database.
+    this.#reporter = new FailureReporter(clock, {
+      send: (report) => void this.#send(report).catch(() => undefined),
+      check: () => void this.#check().catch(() => undefined),
+    });
     const unlisten = onAbort(options.signal, () => this.#controller.abort());
     if (options.signal?.aborted) this.#controller.abort();
     this.#ended = this.#loop().finally(unlisten);
@@ -121,6 +164,8 @@ export class ScheduledJob implements Job {
       });
     } catch (error) {
       if (!signal.aborted && !hasCode(error, 'CLOSED')) this.#failed(error);
+    } finally {
+      this.#reporter.stop();
     }
   }
 
@@ -129,8 +174,12 @@ export class ScheduledJob implements Job {
     const { signal } = this.#controller;
     let isReported = false;
     try {
-      const waitMs = await this.#untilNext();
-      if (waitMs > 0) return Math.min(waitMs, CLOCK_POLL_MS);
+      const { now, next, isNew, hasBegun } = await this.#check();
+      if (hasBegun) return Math.min(next - now, CLOCK_POLL_MS);
+      if (isNew && !this.#runsImmediately) {
+        await this.#skipFirst();
+        return 0;
+      }
       const options = { signal, timeoutMs: Number.POSITIVE_INFINITY, pauseMinMs: LOCK_POLL_MS };
       const run = async (lock: Lock): Promise<void> => {
         isReported = await this.#begin(lock);
@@ -144,13 +193,62 @@ export class ScheduledJob implements Job {
     return 0;
   }
 
-  /** Returns the time until the job is next due, in ms; 0 = the job is due now and nobody has started it. */
-  async #untilNext(): Promise<number> {
+  /** Reads the job's state, and passes its failures on to the leader. */
+  async #check(): Promise<JobState> {
     const { now, last, next } = await this.#times();
-    const row = await withTables(this.#database, TABLES, () =>
-      this.#database.first(BEGUN, this.#runAt(last, next), this.#atLeader),
+    const state = await withTables(this.#database, TABLES, () =>
+      this.#database.execute(STATE, this.#runAt(last, next), this.#atLeader),
     );
-    return Number(row?.begun) === 0 ? 0 : next - now;
+    this.#noteFailures(state);
+    const [row] = state.rows;
+    const isNew = Number(row.new) === 1;
+    if (!isNew) this.#knownAt = this.#database.context.deadlines.clock.now();
+    return { now, next, isNew, hasBegun: Number(row.begun) === 1 };
+  }
+
+  /** Takes a result with the columns of `FAILURES`. */
+  #noteFailures({ index, rows }: ResultSet): void {
+    const row = rows.at(0);
+    this.#reporter.note({
+      index,
+      failures: Number(row?.failures ?? 0),
+      database: this.#database.name,
+      name: this.#name,
+      instance: String(row?.instance ?? ''),
+    });
+  }
+
+  async #send(report: JobReport): Promise<void> {
+    const { tracker } = this.#database.context;
+    const leader = await this.#database.within(this.#atLeader, (call) => tracker.leader(call));
+    leader.reportJob?.(report);
+  }
+
+  /**
+   * Lets a new job wait for the first due time after its registration. That time may have passed by now, if the cluster
+   * was unavailable. The record outlasts this instance, and also holds back instances that would run the job at once.
+   */
+  async #skipFirst(): Promise<void> {
+    const { deadlines, log } = this.#database.context;
+    const { now } = await this.#times();
+    const { last, next } = this.#schedule.around(
+      now - Math.floor(deadlines.clock.now() - this.#knownAt),
+    );
+    const { signal } = this.#controller;
+    const { rowsAffected } = await this.#database.execute(SKIP_FIRST, [this.#name, last], {
+      signal,
+    });
+    if (rowsAffected === 0 || this.#options.cron === undefined) return;
+    const text = `the scheduled job ${this.#name} is new, and waits for its first time, ${new Date(next).toISOString()}`;
+    const fields = { database: this.#database.name };
+    // The default log shows only warnings, and an application that has not chosen may expect a run at once.
+    if (this.#options.runImmediately === false) log?.('info', text, fields);
+    else
+      log?.(
+        'warn',
+        `${text}. With runImmediately: true, a new job runs at once; with false, it waits without this warning`,
+        fields,
+      );
   }
 
   /**
@@ -178,22 +276,34 @@ export class ScheduledJob implements Job {
     const statements: BatchStatement[] = [
       [BEGIN, [...this.#runAt(last, next), lock.token]],
       ...prune(next - last).map((sql): BatchStatement => [sql, [this.#name]]),
+      [MARK_UNFINISHED, [this.#name, lock.token, this.#database.context.who ?? '']],
+      [FAILURES, [this.#name]],
       [NEWEST, [this.#name]],
     ];
-    if (this.#options.runImmediately === false)
-      statements.unshift([SKIP_FIRST, [this.#name, last]]);
     let results = await lock.batch(statements).catch(ignoreTransient);
     // Retrying an unknown outcome is safe: the newest row has our lock token only if we recorded this run.
     while (results === undefined) results = await lock.batch(statements).catch(ignoreTransient);
     const row = results.at(-1)?.rows[0];
     if (row === undefined || Number(row.token) !== lock.token) return false;
+    // If the process of the previous run has died, its lock may have expired only just now.
+    this.#noteFailures(results[results.length - 2]);
     try {
       await this.#run(lock, new Date(Number(row.time)));
-      return false;
     } catch (error) {
       this.#failed(error);
       return true;
     }
+    await this.#recordSuccess(lock);
+    return false;
+  }
+
+  /** Tries at least once, since a run that ends while its job is closing has succeeded too. */
+  async #recordSuccess(lock: Lock): Promise<void> {
+    const record = (): Promise<ResultSet> =>
+      lock.execute(MARK_SUCCEEDED, [this.#name, lock.token], { timeoutMs: RECORD_MS });
+    let result: ResultSet | undefined;
+    do result = await record().catch(ignoreTransient);
+    while (result === undefined && !this.#controller.signal.aborted);
   }
 
   #failed(error: unknown): void {
@@ -234,5 +344,5 @@ export class ScheduledJob implements Job {
 }
 
 function ignoreTransient(error: unknown): undefined {
-  if (!isTransient(error)) throw error;
+  if (!isTransient(error) || hasCode(error, 'CLOSED')) throw error;
 }

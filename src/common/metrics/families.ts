@@ -27,6 +27,7 @@ export function nodeMetrics(measured: NodeMeasurements): Metrics {
     ofLog,
     ofData,
     ofBackups,
+    ofJobs,
     ofWork,
   ];
   return Object.fromEntries(parts.flatMap((part) => Object.entries(part(measured))));
@@ -355,6 +356,18 @@ function ofBackups({ backup, commitAheadMs }: NodeMeasurements): Metrics {
     quorate_backup_damaged_databases: [
       'Number of databases that fail their integrity check in the newest backup.',
       backup && (backup.damaged?.length ?? 0),
+    ],
+  };
+}
+
+function ofJobs({ failingJobs = [] }: NodeMeasurements): Metrics {
+  return {
+    quorate_job_failed_runs: [
+      'Number of the latest runs of a scheduled job that have all failed. Reported by the leader only, for up to 100 failing jobs.',
+      failingJobs.map(({ database, name, failures }) => ({
+        labels: { database, name },
+        value: failures,
+      })),
     ],
   };
 }

@@ -82,6 +82,7 @@ test('a replica reports none of the metrics by which alerts judge members', () =
     'quorate_healthy',
     'quorate_is_leader',
     'quorate_is_member',
+    'quorate_job_failed_runs',
     'quorate_raft_term',
     'quorate_replica_lag_entries',
     'quorate_replica_slow',

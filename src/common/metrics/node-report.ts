@@ -21,6 +21,7 @@ export interface NodeReport
     | 'backup'
     | 'commitAheadMs'
     | 'defects'
+    | 'failingJobs'
     | 'relays'
     | 'requests'
     | 'timerDelay'

@@ -41,6 +41,8 @@ export interface NodeMeasurements {
   readonly backup?: BackupReport | undefined;
   /** On the leader: how far the commit time of new writes is ahead of its clock; missing if it is not. */
   readonly commitAheadMs?: number | undefined;
+  /** On the leader: up to 100 scheduled jobs whose last run has failed; missing if there are none. */
+  readonly failingJobs?: readonly FailingJob[] | undefined;
   /** Relayed connections of clients; missing if there has been none. */
   readonly relays?: RelayCounts | undefined;
   readonly requests: RequestMeasurements;
@@ -144,6 +146,8 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly blockers?: readonly ActivityEntry[] | undefined;
   /** On the leader: the databases whose writes wait for several seconds, or time out, behind many holders in turn. */
   readonly longQueues?: readonly LongQueue[] | undefined;
+  /** On the leader: up to 100 scheduled jobs whose last run has failed; undefined = none. */
+  readonly failingJobs?: readonly FailingJob[] | undefined;
   /** Size of the log on disk. */
   readonly logBytes: number;
   /** Progress of long-running work, such as taking a snapshot or catching up with the log. */
@@ -390,6 +394,16 @@ export interface LongQueue {
   readonly waitedMs: number;
   /** Why the latest holder has taken the lock, if that is a concurrent transaction. */
   readonly lockReason?: LockReason | undefined;
+}
+
+/** A scheduled job whose last run has failed, and which an instance still registers. The error stays on the instance. */
+export interface FailingJob {
+  readonly database: string;
+  readonly name: string;
+  /** The number of its latest runs that have all failed. */
+  readonly failures: number;
+  /** Name of the instance that has begun its newest run. */
+  readonly instance: string;
 }
 
 /** A transaction or statement in progress, from `cluster.activity()`. */

@@ -49,6 +49,7 @@ export const REQUIRED_RIGHTS = {
     'open-stream': 'read',
     describe: 'read',
     delayed: 'write',
+    job: 'write',
     digest: 'administer',
     terminate: 'administer',
     scrub: 'administer',

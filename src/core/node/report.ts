@@ -56,6 +56,7 @@ export function nodeReport(
     backup: status.backup,
     commitAheadMs: status.commitAheadMs,
     defects: recorder.defects.counts,
+    failingJobs: status.failingJobs,
     relays: status.relays,
     requests: recorder.requests.measurements(queue, parts.router.context.openDrafts.total),
     timerDelay: recorder.timerDelay.histogram(),

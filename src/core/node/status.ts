@@ -55,6 +55,7 @@ export function nodeStatus(
     hasSearchWords: true,
     blockers: parts.router.context.activity.blockers(),
     longQueues: parts.router.context.activity.longQueues(),
+    failingJobs: raft.role === 'leader' ? parts.failingJobs.list() : undefined,
     counters: { ...parts.counters, syncs: log.syncs, entriesWritten: log.entriesWritten },
     logBytes: log.bytes,
     work: recorder.work.list(),

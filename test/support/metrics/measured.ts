@@ -86,6 +86,7 @@ export function measured(more: Partial<NodeMeasurements> = {}): NodeMeasurements
       sqliteBytes: 1,
     },
     databases: [{ name: 'app', bytes: 4096, transactions: 1 }],
+    failingJobs: [{ database: 'app', name: 'report', failures: 3, instance: 'web-1' }],
     slowStatements: [],
     events: [],
     logged: { info: 1, warn: 0, error: 0 },
@@ -100,7 +101,10 @@ export function measuredReplica(): NodeMeasurements {
   const { raft } = measured();
   const replica = { state: 'current', reason: '' } as const;
   const absent = { memberRole: undefined, condition: undefined, replicas: undefined };
-  return measured({ raft: raft && { ...raft, ...absent, role: 'follower', replica } });
+  return measured({
+    raft: raft && { ...raft, ...absent, role: 'follower', replica },
+    failingJobs: undefined,
+  });
 }
 
 /** Every metric with a value, although no single node reports them all. */

@@ -30,6 +30,7 @@ export function visibleStatus(status: NodeStatus, rights: Rights): NodeStatus {
     textKeyTables: status.textKeyTables && own(status.textKeyTables, rights),
     blockers: status.blockers && own(status.blockers, rights),
     longQueues: status.longQueues && own(status.longQueues, rights),
+    failingJobs: status.failingJobs && own(status.failingJobs, rights),
     counters: status.counters,
     logBytes: status.logBytes,
     work: [],
