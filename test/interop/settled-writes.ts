@@ -24,4 +24,12 @@ export async function expectSettledWrites(database: Database): Promise<void> {
   });
   expect(await client.execute(insert('e'))).toMatchObject({ rowsAffected: 1, lastInsertRowid: 5n });
   expect(await database.query('select count(*) as n from settled')).toEqual([{ n: 5 }]);
+
+  // Later writes do not overtake one whose result is large.
+  const large = 'x'.repeat(100_000);
+  const [{ rows }] = await Promise.all([
+    client.execute({ sql: `${INSERT} returning id, name`, args: [large] }),
+    client.execute(insert('f')),
+  ]);
+  expect([rows[0].id, rows[0].name]).toEqual([6, large]);
 }

@@ -19,11 +19,12 @@ import {
   harmlessToRepeat,
   hasUnknownOutcome,
   isRepeatable,
+  notCommitted,
   repeating,
   withDetails,
 } from './failover.ts';
 import { createMarkerTable } from './marker.ts';
-import { sendRecorded } from './recorded-batch.ts';
+import { settledWrite } from './settled-write.ts';
 import { checkOf } from './write-check.ts';
 
 const CONTROL: ReadonlySet<StatementKind> = new Set(['begin', 'commit', 'rollback']);
@@ -82,14 +83,16 @@ export class AdapterDatabase<D extends object = Row> {
     args: Args | undefined,
     options: CallOptions,
   ): Promise<ResultSet<D>> {
-    const write = { statements: [{ sql, args }], options };
-    const sent =
-      checkOf(this.#database, sql) === undefined
-        ? await sendRecorded(this.#database, on, write).catch(asSingleStatement)
-        : undefined;
-    return (
-      sent?.[0] ?? (await this.#inTransaction(on, options, (tx) => tx.execute(sql, args, options)))
-    );
+    const results = await settledWrite(this.#database, on, {
+      statements: [{ sql, args }],
+      options,
+      isChecked: checkOf(this.#database, sql) !== undefined,
+      inTransaction: (locked) =>
+        this.#inTransaction(on, options, locked, async (tx) => [
+          await tx.execute(sql, args, options),
+        ]),
+    }).catch(asSingleStatement);
+    return results[0];
   }
 
   batch(
@@ -104,10 +107,13 @@ export class AdapterDatabase<D extends object = Row> {
       this.#settles && writes && !statements.some(({ sql }) => CONTROL.has(classify(sql).kind));
     return this.repeat(options, route, async (on) => {
       if (!isRecorded) return await on.batch(statements, mode, options);
-      return (
-        (await sendRecorded(this.#database, on, { statements, options })) ??
-        (await this.#inTransaction(on, options, (tx) => tx.batch(statements, options)))
-      );
+      return await settledWrite(this.#database, on, {
+        statements,
+        options,
+        isChecked: false,
+        inTransaction: (locked) =>
+          this.#inTransaction(on, options, locked, (tx) => tx.batch(statements, options)),
+      });
     });
   }
 
@@ -150,9 +156,11 @@ export class AdapterDatabase<D extends object = Row> {
   async #inTransaction<T>(
     on: Transactional<D>,
     { signal }: CallOptions,
+    locked: () => void,
     write: (transaction: AdapterTransaction<D>) => Promise<T>,
   ): Promise<T> {
     const transaction = await this.#begin(on, 'write', { signal }).catch(notCommitted);
+    locked();
     try {
       const result = await write(transaction).catch(notCommitted);
       await transaction.commit().catch((error: unknown) => {
@@ -164,12 +172,6 @@ export class AdapterDatabase<D extends object = Row> {
       await transaction.handle.rollback();
     }
   }
-}
-
-/** Rethrows an error inside a transaction that will be rolled back. */
-function notCommitted(error: unknown): never {
-  if (!(error instanceof QuorateError) || error.outcome === 'rolled-back') throw error;
-  throw withDetails(error, { outcome: 'rolled-back', cause: error });
 }
 
 /** The application has sent one statement, so its error must not look like that of a batch. */

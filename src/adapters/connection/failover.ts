@@ -48,6 +48,12 @@ export function withoutEffect(error: QuorateError): QuorateError {
   );
 }
 
+/** Rethrows the error of a write that has not been sent, or whose transaction will be rolled back. */
+export function notCommitted(error: unknown): never {
+  if (!(error instanceof QuorateError) || error.outcome === 'rolled-back') throw error;
+  throw withDetails(error, { outcome: 'rolled-back', cause: error });
+}
+
 /** Rethrows the error of a call that has no lasting effect, so that an unknown outcome does not keep it from a retry. */
 export function harmlessToRepeat(error: unknown): never {
   throw isFailover(error) && error.outcome === 'unknown' ? withoutEffect(error) : error;

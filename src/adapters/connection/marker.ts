@@ -8,21 +8,14 @@ import {
   type Transaction,
   type Transactional,
 } from '../../client/index.ts';
-import {
-  BoundedCache,
-  QuorateError,
-  randomId,
-  sharedValue,
-  type Value,
-} from '../../common/base/index.ts';
+import { QuorateError, randomId, sharedValue, type Value } from '../../common/base/index.ts';
 import { NOW_MS } from '../../common/sql/index.ts';
 import { repeating, withoutEffect } from './failover.ts';
+import { perDatabase } from './per-database.ts';
 
 /** A marker's row is deleted after this long without a write, unless it is among the `MARKERS_MIN` newest. */
 const RETENTION_MS = 24 * 3_600_000;
 const MARKERS_MIN = 1_000;
-/** A client keeps the markers of this many databases for further writes. */
-const DATABASES_MAX = 10_000;
 
 /**
  * Leaders let clients write only to some internal tables, among them `__quorate_key_…`. Without a
@@ -53,8 +46,19 @@ const recordsOf = (kept: string): Records => ({
   always: recordOf('?', kept),
   unlessClaimed: recordOf(`(select ? where not exists (${LATER_CLAIM}))`, kept),
 });
-const RECORD_COUNTERS = recordsOf("changes() || ' ' || total_changes(), last_insert_rowid()");
-const RECORD_RESULTS = recordsOf('quorate_batch_results(?), null');
+const COUNTERS = "changes() || ' ' || total_changes()";
+const RESULTS = 'quorate_batch_results(?)';
+/** The SQL function that fails if the leader refuses a batch of a round, and otherwise returns NULL. */
+export const CHECK_RESULTS = 'quorate_check_results';
+const checked = (kept: string): string => `coalesce(${CHECK_RESULTS}(?), ${kept})`;
+const RECORDS = {
+  counters: recordsOf(`${COUNTERS}, last_insert_rowid()`),
+  results: recordsOf(`${RESULTS}, null`),
+};
+const RECORDS_IN_ROUND = {
+  counters: recordsOf(`${checked(COUNTERS)}, last_insert_rowid()`),
+  results: recordsOf(`${checked(RESULTS)}, null`),
+};
 const DROP_RESULTS = `update ${TABLE} set changes = '' where id = ? and number = ?`;
 const CANCEL = `insert into ${TABLE} values (?, ?, null, null, ${NOW_MS})
   on conflict (id) do update set number = excluded.number, changes = null, at_ms = excluded.at_ms
@@ -94,7 +98,7 @@ export function createMarkerTable(database: Transactional<object>): Promise<unkn
   return creation;
 }
 
-/** What a client has for one database. All its handles and adapters share it, since a handle may serve only one request. */
+/** What a client has for one database. */
 interface Markers {
   /** Those that no write is using. */
   readonly idle: Marker[];
@@ -104,18 +108,11 @@ interface Markers {
   hasExpired: boolean;
 }
 
-const byClient = sharedValue('markers', () => new WeakMap<object, BoundedCache<string, Markers>>());
-
-function markersOf(database: Transactional<object>): Markers {
-  const { context, name } = databaseHandleOf(database);
-  const byName = byClient.get(context.tracker) ?? new BoundedCache<string, Markers>(DATABASES_MAX);
-  const known = byName.get(name);
-  if (known !== undefined) return known;
-  const markers = { idle: [], hasTable: false, hasExpired: false };
-  byName.set(name, markers);
-  byClient.set(context.tracker, byName);
-  return markers;
-}
+const markersOf = perDatabase<Markers>('markers', () => ({
+  idle: [],
+  hasTable: false,
+  hasExpired: false,
+}));
 
 /** The fencing token with which each database handle writes, if any. */
 const tokens = sharedValue('fencing-tokens', () => new WeakMap<object, number>());
@@ -190,18 +187,23 @@ export class Marker {
   }
 
   /** The statement that records the write: with its results if there is a `key` for them, and else with its counters. */
-  #record(key?: Uint8Array): BatchStatement & { readonly sql: string } {
-    const records = key === undefined ? RECORD_COUNTERS : RECORD_RESULTS;
+  #record(key?: Uint8Array, round?: bigint): BatchStatement & { readonly sql: string } {
+    const { counters, results } = round === undefined ? RECORDS : RECORDS_IN_ROUND;
+    const records = key === undefined ? counters : results;
     const args: Value[] = [this.#id, this.#number];
     if (this.#token !== undefined) args.push(this.#token);
+    if (round !== undefined) args.push(round);
     if (key !== undefined) args.push(key);
     return { sql: this.#token === undefined ? records.always : records.unlessClaimed, args };
   }
 
   /** Returns the statements that follow the write in its batch, and the position of the record among them. */
-  statementsFor(key?: Uint8Array): { statements: BatchStatement[]; position: number } {
+  statementsFor(
+    key?: Uint8Array,
+    round?: bigint,
+  ): { statements: BatchStatement[]; position: number } {
     const statements: BatchStatement[] = this.#markers.hasTable ? [] : [CREATE];
-    const position = statements.push(this.#record(key)) - 1;
+    const position = statements.push(this.#record(key, round)) - 1;
     if (!this.#markers.hasExpired) statements.push(EXPIRE);
     this.#markers.hasExpired = true;
     return { statements, position };
@@ -211,7 +213,10 @@ export class Marker {
     this.#markers.hasTable = true;
   }
 
-  /** Removes the stored results in the background, unless the next write has replaced them. */
+  /**
+   * Removes the stored results in the background, unless the next write has replaced them, since SQLite reads all of a
+   * row that a search passes. Delete this in 0.11.0.
+   */
   dropResults(database: Transactional<object>): void {
     void databaseHandleOf(database)
       .execute(DROP_RESULTS, [this.#id, this.#number])

@@ -1,8 +1,10 @@
 import { expect, test, vi } from 'vitest';
 import { AdapterDatabase } from '../../../dist/adapters/connection/index.js';
 import { databaseHandleOf } from '../../../dist/client/index.js';
+import { codeOf, randomBelow, SeededRandom } from '../../../dist/common/base/index.js';
 import { type Database, QuorateError, type ResultSet } from '../../../dist/index.js';
 import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
+import { seedsOr } from '../../../test/support/seeds.ts';
 
 /* proof/sim/adapters and test/process/client/adapters-bank.test.ts lose real leaders. */
 
@@ -61,11 +63,6 @@ const BATCHES = {
     "update item set name = 'b' returning id",
     'delete from item where id = 1',
   ],
-  'many row batches': [
-    `with recursive n(i) as (select 1 union all select i + 1 from n limit 3000)
-     insert into item select i, printf('%.100c', 'x') from n returning *`,
-    'select count(*) from item',
-  ],
 };
 
 test.for(Object.entries(BATCHES))('a lost answer gives the same results: %s', async ([, texts]) => {
@@ -99,14 +96,106 @@ test('an integer that does not fit is reported as committed after a lost answer 
   await expect(write).rejects.toMatchObject({ code: 'INTEGER_RANGE', outcome: 'committed' });
 });
 
-test('a marker does not show the rows of its write, and does not keep large ones', async () => {
+test('a marker does not show the rows of its write', async () => {
   const { database, adapter } = await open();
-  const stored = async () => Buffer.from((await database.first(MARKERS))?.changes as Uint8Array);
   await adapter.execute(INSERT, ['a secret'], {});
-  expect((await stored()).length).toBeGreaterThan('a secret'.length);
-  expect((await stored()).includes('a secret')).toBe(false);
-  await adapter.execute(INSERT, ['x'.repeat(100_000)], {});
-  await expect.poll(stored).toHaveLength(0);
+  const stored = Buffer.from((await database.first(MARKERS))?.changes as Uint8Array);
+  expect(stored.length).toBeGreaterThan('a secret'.length);
+  expect(stored.includes('a secret')).toBe(false);
+});
+
+const LARGE = 'x'.repeat(100_000);
+const COUNT = 'update item set id = id + 1';
+const LARGE_RESULTS = {
+  RETURNING: [`${COUNT} returning name`],
+  'a query in a batch': [COUNT, 'select name from item'],
+  'many statements': [COUNT, ...Array<string>(5_000).fill('delete from item where id = 0')],
+};
+
+test.for(Object.entries(LARGE_RESULTS))('a large result is not stored: %s', async ([, texts]) => {
+  const [{ database, adapter }, plain] = [await open(), await open()];
+  const statements = texts.map((sql) => ({ sql }));
+  for (const each of [adapter, plain.adapter]) await each.execute(INSERT, [LARGE], {});
+  await database.execute('vacuum');
+  const pages = async () => (await database.first('pragma page_count'))?.page_count;
+  const before = await pages();
+  const batch = vi.spyOn(database, 'batch');
+  for (let i = 0; i < 3; i++) {
+    const results = await adapter.batch(statements, 'write', {});
+    expect(results.map(contentOf)).toEqual((await plain.database.batch(statements)).map(contentOf));
+  }
+  expect(await pages()).toBe(before);
+  expect(await database.query('select id from item')).toEqual([{ id: 4 }]);
+  // The leader has to refuse the write at most once.
+  expect(batch.mock.calls.length).toBeLessThanOrEqual(1);
+});
+
+test('a statement needs no transaction once its result is small again', async () => {
+  const { adapter, transaction } = await open();
+  for (const name of [LARGE, 'a', 'b', 'c']) await adapter.execute(INSERT, [name], {});
+  expect(transaction).toHaveBeenCalledTimes(2);
+});
+
+test('a large result arrives although the answer to its commit is lost', async () => {
+  const { database, adapter, transaction, names } = await open();
+  transaction.mockImplementationOnce(async () => {
+    const open = await database.session().transaction('write');
+    const commit = open.commit.bind(open);
+    vi.spyOn(open, 'commit').mockImplementationOnce(async () => {
+      await commit();
+      throw new QuorateError('OUTCOME_UNKNOWN', 'no answer', { outcome: 'unknown' });
+    });
+    return open;
+  });
+  expect((await adapter.execute(INSERT, [LARGE], {})).rows).toEqual([{ id: 1, name: LARGE }]);
+  expect([transaction.mock.calls.length, await names()]).toEqual([1, [LARGE]]);
+});
+
+test.for(seedsOr(4))('no write overtakes one with a large result, seed %i', async (seed) => {
+  const random = new SeededRandom(seed);
+  const [{ database, adapter, names }, plain] = [await open(), await open()];
+  for (const each of [database, plain.database])
+    await each.execute('create table part (item references item)');
+  const draw = (id: number): string[] => {
+    const item = `insert into item values (${id}, (select count(*) from item))`;
+    const padding = `zeroblob(${randomBelow(random, 3) === 0 ? 5_000 : 5})`;
+    const choices = [
+      [item],
+      [`${item} returning name, ${padding}`],
+      [item, `select count(*), ${padding} from part`],
+      // These fail or succeed, depending on the write before them.
+      [`insert into part values (${id - 1})`],
+      [`insert into item values (${id - 1}, 'late')`],
+    ];
+    return choices[randomBelow(random, choices.length)];
+  };
+  const outcomeOf = (write: Promise<ResultSet[]>) =>
+    write.then((results) => results.map(contentOf), codeOf);
+  const writes = Array.from({ length: 60 }, (_, i) => draw(i).map((sql) => ({ sql })));
+  const outcomes = [];
+  for (const statements of writes) {
+    outcomes.push(outcomeOf(adapter.batch(statements, 'write', {})));
+    // Later writes are called while earlier ones are refused, wait or run again.
+    if (randomBelow(random, 8) === 0) await database.query('select 1');
+  }
+  const expected = writes.map((statements) => outcomeOf(plain.database.batch(statements)));
+  expect(await Promise.all(outcomes)).toEqual(await Promise.all(expected));
+  expect(await names()).toEqual(await plain.names());
+});
+
+test('a write that waits behind a large one can be aborted, and holds up no other', async () => {
+  const { database, adapter, transaction, names } = await open();
+  const holder = await database.transaction('write');
+  const statements = Array.from({ length: 200 }, () => ({ sql: 'delete from item' }));
+  const large = adapter.batch(statements, 'write', {});
+  const controller = new AbortController();
+  const aborted = adapter.execute(INSERT, ['a'], { signal: controller.signal });
+  const last = adapter.execute(INSERT, ['b'], {});
+  controller.abort();
+  await expect(aborted).rejects.toMatchObject({ code: 'ABORTED', outcome: 'rolled-back' });
+  await holder.commit();
+  await Promise.all([large, last]);
+  expect([transaction.mock.calls.length, await names()]).toEqual([2, ['b']]);
 });
 
 test('errors name only statements of the application', async () => {
@@ -144,10 +233,11 @@ test('the handles of a database share their markers', async () => {
   expect(await database.query(MARKERS)).toHaveLength(1);
 });
 
-test('quorate_batch_results() fails outside a batch, and without a key', async () => {
+test('the functions for stored results fail outside a batch, and without a key', async () => {
   const { database } = await open();
   const write = (key: string) => `insert into item (name) values (quorate_batch_results(${key}))`;
   await expect(database.execute(write('zeroblob(32)'))).rejects.toThrow('only in a write batch');
+  await expect(database.query('select quorate_check_results(1)')).rejects.toThrow('write batch');
   await expect(database.batch([write('null')])).rejects.toThrow('a key of 32 bytes');
 });
 

@@ -10,13 +10,16 @@ import { assert, isBytes, QuorateError, type Random } from '../../common/base/in
 import { classify } from '../../common/sql/index.ts';
 import { RESULTS_KEY_BYTES } from '../../common/wire/index.ts';
 import { withDetails } from './failover.ts';
-import { Marker, type MarkerRow } from './marker.ts';
+import { areLarge } from './large-results.ts';
+import { CHECK_RESULTS, Marker, type MarkerRow } from './marker.ts';
+import { REFUSED } from './write-order.ts';
 
-/** Larger results are removed from their marker at once, since SQLite reads all of a row that a search passes. */
-const KEPT_BYTES_MAX = 8 * 1024;
-/** What a stored value takes apart from its text or blob, and a result apart from its rows. */
-const VALUE_BYTES = 8;
-const RESULT_BYTES = 24;
+/** The connections whose node has said that it lacks `CHECK_RESULTS`, as 0.9.0 does. Delete this in 0.11.0. */
+const withoutRounds = new WeakSet<object>();
+
+export function lacksRounds(leader: object | undefined): boolean {
+  return leader !== undefined && withoutRounds.has(leader);
+}
 
 /** A write outside a transaction. */
 export interface Write {
@@ -26,27 +29,30 @@ export interface Write {
 
 /**
  * Sends a write and its record in one request to `on`, so that it shares a log entry with other writes. The record
- * keeps the results for the case that the answer is lost. Returns undefined, without any effect, if the write cannot be
- * recorded in this way.
+ * keeps the results for the case that the answer is lost. In a `round`, the leader may refuse that. Returns undefined,
+ * without any effect, if the write cannot be recorded for another reason.
  */
 export async function sendRecorded<D extends object>(
   database: Transactional<D>,
   on: Transactional<D>,
   write: Write,
-): Promise<ResultSet<D>[] | undefined> {
+  round: bigint | undefined,
+): Promise<ResultSet<D>[] | typeof REFUSED | undefined> {
   const { statements, options } = write;
   const { tracker, random } = databaseHandleOf(database).context;
+  const { leading } = tracker;
   const key = hasOnlyCounters(write) ? undefined : randomKey(random);
-  // C dqlite would refuse the record too, but only after running the write, and later ones would overtake it.
-  if (key !== undefined && tracker.leading?.protocol === 'plain') return undefined;
   return await Marker.use(database, async (marker) => {
-    const recording = marker.statementsFor(key);
+    const recording = marker.statementsFor(key, round);
     let results: ResultSet<D>[];
     try {
       results = await on.batch([...statements, ...recording.statements], 'write', options);
       marker.noteRecorded();
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
+      const isOlder = error.message.includes(`no such function: ${CHECK_RESULTS}`);
+      if (isOlder && leading !== undefined && leading === tracker.leading)
+        withoutRounds.add(leading);
       if (error.outcome !== 'unknown')
         return refuse(error, statements.length, recording.statements.length);
       const row = await marker.settle(database, error);
@@ -58,13 +64,14 @@ export async function sendRecorded<D extends object>(
       ) as ResultSet<D>[];
     }
     results.length = statements.length;
-    if (key !== undefined && bytesOf(results) > KEPT_BYTES_MAX) marker.dropResults(database);
+    // Only a leader of 0.9.0 stores large results. Delete this in 0.11.0.
+    if (round === undefined && areLarge(results)) marker.dropResults(database);
     return results;
   });
 }
 
 /** Whether the whole result is the counters, which any leader can record. */
-function hasOnlyCounters({ statements }: Write): boolean {
+export function hasOnlyCounters({ statements }: Write): boolean {
   return statements.length === 1 && !classify(statements[0].sql).hasReturning();
 }
 
@@ -79,12 +86,15 @@ function randomKey(random: Random): Uint8Array {
 }
 
 /** Throws the error of a batch, unless it may be due to the statements that were added to the application's `own`. */
-function refuse(error: QuorateError, own: number, added: number): undefined {
+function refuse(error: QuorateError, own: number, added: number): typeof REFUSED | undefined {
   const { statementIndex = 0, code, retryable } = error;
   if (code === 'TX_TOO_LARGE') return undefined;
   if (statementIndex < own) throw error;
   // A statement that has met a defect must not run again (M40).
-  if (statementIndex < own + added && !retryable && code !== 'INTERNAL') return undefined;
+  if (statementIndex < own + added && !retryable && code !== 'INTERNAL') {
+    // A leader that lacks the function names it too, and likewise refuses the whole round.
+    return error.message.includes(CHECK_RESULTS) ? REFUSED : undefined;
+  }
   throw withDetails(error, { statementIndex: undefined });
 }
 
@@ -116,16 +126,4 @@ function resultsFromRow(
   assert(isBytes(changes), 'the marker of a committed write has no results');
   // The client may have put statements of its own first.
   return storedResults(changes, key, { integers, rows }, read).slice(-statements.length - position);
-}
-
-/** Estimates the size of stored results. */
-function bytesOf(results: readonly ResultSet<object>[]): number {
-  let bytes = results.length * RESULT_BYTES;
-  for (const { rows } of results) {
-    for (const row of rows) {
-      for (const value of Object.values(row))
-        bytes += VALUE_BYTES + (typeof value === 'string' || isBytes(value) ? value.length : 0);
-    }
-  }
-  return bytes;
 }

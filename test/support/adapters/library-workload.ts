@@ -17,6 +17,8 @@ const STATEMENTS = [
   'insert into child# (parent) values ($)',
   'update parent# set n = n + 1',
   'update parent# set n = n + 1 where id = $ returning n',
+  // Half of these results are too large to be stored with the write.
+  "update parent# set n = n + 1 where id = $ returning n, printf('%.*c', n % 2 * 5000, 'x')",
   'delete from parent# where id = $ or id > 12',
   'delete from child# where id % 7 = $',
   "select count(*), total(n) from parent# where name like 'b%'",

@@ -13,6 +13,8 @@ export interface StoredResults {
 }
 
 export const RESULTS_KEY_BYTES = 32;
+/** `quorate_check_results` refuses more than one page of results and row batches. */
+export const STORED_RESULTS_BYTES_MAX = 4096;
 /** A key serves only one value, so the nonce can be zero. */
 const NONCE = new Uint8Array(12);
 

@@ -10,6 +10,9 @@ const UNKNOWN_TOTAL =
   'total_changes() is not known once a concurrent transaction has written on this connection, because its triggers and cascades ran again at the commit: use changes(), or another connection';
 const MISUSED_RESULTS =
   'quorate_batch_results() works only in a write batch, with a key of 32 bytes';
+const MISUSED_CHECK = 'quorate_check_results() works only in a write batch';
+const REFUSED_RESULTS =
+  'quorate_check_results(): the results of this batch, or of an earlier one of its round, are too large to store: run it in a transaction';
 
 /**
  * Returns versions of SQL's changes() and total_changes() that count per session, as sessions share connections (M11).
@@ -57,8 +60,24 @@ export function batchResultsFunction(
     const argument = library.words[values];
     const start = exports.sqlite3_value_blob(argument);
     const end = start + exports.sqlite3_value_bytes(argument);
-    const results = connection?.batchResults?.(library.bytes.subarray(start, end));
+    const results = connection?.batchResults?.encrypted(library.bytes.subarray(start, end));
     if (results === undefined) exports.sqlite3_result_error(context, misused, -1);
     else library.answer(context, 'blob', results);
+  });
+}
+
+/** Returns the SQL function quorate_check_results(ROUND), which fails unless the results of its batch may be stored. */
+export function checkResultsFunction(
+  library: SqliteLibrary,
+  connections: Connections,
+): SqlFunction {
+  const { exports } = library;
+  const misused = library.allocateText(MISUSED_CHECK);
+  const refused = library.allocateText(REFUSED_RESULTS);
+  return library.sqlFunction('quorate_check_results', 1, FUNCTION.directOnly, (context, values) => {
+    const results = connections.get(exports.sqlite3_user_data(context))?.batchResults;
+    const round = exports.sqlite3_value_int64(library.words[values]);
+    if (results === undefined) exports.sqlite3_result_error(context, misused, -1);
+    else if (!results.mayBeStored(round)) exports.sqlite3_result_error(context, refused, -1);
   });
 }

@@ -1,5 +1,6 @@
 import {
   assert,
+  type BoundedCache,
   LIMITS,
   type Limits,
   type LogIndex,
@@ -78,6 +79,8 @@ export class MachineDatabase {
   hasTriedMigration = false;
   /** Set once this leader has met an online migration of the database, or what one has left. */
   online: OnlineMigrations | undefined;
+  /** The rounds of which `quorate_check_results` has refused a batch; undefined = none yet. */
+  refusedRounds: BoundedCache<bigint, true> | undefined;
   /** Position of this database's last entry among the entries of all databases; 0 = none yet. */
   lastEntry = 0;
   /** Number of transactions that SQLite has committed since this database's changes were last taken for the log. */

@@ -1,0 +1,47 @@
+import { databaseHandleOf, type ResultSet, type Transactional } from '../../client/index.ts';
+import { areLarge, LargeResults } from './large-results.ts';
+import { perDatabase } from './per-database.ts';
+import { hasOnlyCounters, lacksRounds, sendRecorded, type Write } from './recorded-batch.ts';
+import { WriteOrder } from './write-order.ts';
+
+const writesOf = perDatabase('settled-writes', () => ({
+  order: new WriteOrder(),
+  large: new LargeResults(),
+}));
+
+export interface SettledWrite<D extends object> extends Write {
+  /** Whether a write check must see it before the commit. */
+  readonly isChecked: boolean;
+  /** Runs it in a transaction, and calls `locked` as soon as that has the write lock. */
+  readonly inTransaction: (locked: () => void) => Promise<ResultSet<D>[]>;
+}
+
+/**
+ * Runs a write on `on` so that its results survive the loss of the answer. Small results are stored with the write, in one
+ * request. Large ones would bloat the log, so they arrive in a transaction, before its commit.
+ */
+export function settledWrite<D extends object>(
+  database: Transactional<D>,
+  on: Transactional<D>,
+  write: SettledWrite<D>,
+): Promise<ResultSet<D>[]> {
+  const { statements, options, isChecked } = write;
+  const { order, large } = writesOf(database);
+  const { tracker } = databaseHandleOf(database).context;
+  const hasResults = !hasOnlyCounters(write);
+  // C dqlite stores no results at all.
+  const cannotStore = (): boolean =>
+    tracker.leading?.protocol === 'plain' || large.areExpected(statements);
+  return order.run(database, {
+    options,
+    needsTransaction: () => isChecked || (hasResults && cannotStore()),
+    needsRound: () => hasResults && !lacksRounds(tracker.leading),
+    sendBatch: (round) => sendRecorded(database, on, write, round),
+    noteRefused: () => large.note(statements, true),
+    runTransaction: async (locked) => {
+      const results = await write.inTransaction(locked);
+      large.note(statements, areLarge(results));
+      return results;
+    },
+  });
+}
