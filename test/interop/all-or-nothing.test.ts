@@ -1,5 +1,6 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type QuorateNode, startNode } from '../../dist/index.js';
@@ -15,12 +16,11 @@ import { startNodeProcess } from '../support/launch/program.js';
 import { caughtUp, votersAmong } from '../support/processes/members.ts';
 import {
   generatePrismaClient,
-  INSTALLING,
   installPackages,
   ORM_PACKAGES,
   TOOLS_ON_POSTGRES,
 } from '../support/processes/packages.ts';
-import { freePort, runCommand } from '../support/processes/processes.ts';
+import { freePort } from '../support/processes/processes.ts';
 import { Program } from '../support/processes/program.ts';
 import { PATIENT } from '../support/processes/three-nodes.ts';
 import { seedsOr } from '../support/seeds.ts';
@@ -33,9 +33,9 @@ import { postgresProblem, startPostgres } from './postgres.ts';
 const PACKAGES = [
   ...ORM_PACKAGES,
   ...TOOLS_ON_POSTGRES,
-  '@mikro-orm/core@7.2.5',
-  '@mikro-orm/postgresql@7.2.5',
-  '@mikro-orm/sql@7.2.5',
+  '@mikro-orm/core@7.3.1',
+  '@mikro-orm/postgresql@7.2.16',
+  '@mikro-orm/sql@7.3.1',
   'cls-hooked@4.2.2',
 ];
 
@@ -73,16 +73,13 @@ interface BankReport {
 }
 
 const checkout = fileURLToPath(new URL('../..', import.meta.url));
-const NODE_26 = [join(checkout, '.ci/node'), '26', 'node'];
 const root = directoryForFile('all-or-nothing');
 const postgresData = directoryForFile('postgres');
 
 async function installationProblem(): Promise<string | undefined> {
-  const installed = await Promise.all([
-    runCommand([...NODE_26, '--version'], INSTALLING),
-    installPackages(root, ['--ignore-scripts', '--legacy-peer-deps', ...PACKAGES]),
-  ]);
-  return installed.find(({ code }) => code !== 0)?.output.trim();
+  const options = ['--ignore-scripts', '--legacy-peer-deps'];
+  const { code, output } = await installPackages(root, [...options, ...PACKAGES]);
+  return code === 0 ? undefined : output.trim();
 }
 
 /** A Prisma client is generated for one kind of database. */
@@ -123,7 +120,7 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
 
   test.for(Object.entries(ORMS))('%s', async ([orm, faults]) => {
     if (orm === 'prisma') await generatePrismaClients();
-    const command = [...NODE_26, 'main.mjs', orm, postgres.url, node.address];
+    const command = [process.execPath, 'main.mjs', orm, postgres.url, node.address];
     const { code, stderr } = await new Program(command, { cwd: root }).finish(240_000);
     expect(code, stderr).toBe(0);
     const report = JSON.parse(readFileSync(join(root, `${orm}.json`), 'utf8'));
@@ -144,7 +141,7 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
 
   test.for([...SET_UPS, 'mikroorm'])('%s cannot write for a lock that is lost', async (orm) => {
     if (orm === 'prisma') await generatePrismaClients();
-    const command = [...NODE_26, 'lost-lock.mjs', orm, node.address];
+    const command = [process.execPath, 'lost-lock.mjs', orm, node.address];
     const { code, stderr } = await new Program(command, { cwd: root }).finish(240_000);
     expect(code, stderr).toBe(0);
   });
@@ -184,7 +181,7 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
       const requests = drawRequests(seed);
       const args = [orm, postgres.url, `bank-${orm}-${seed}`, JSON.stringify(requests)];
       const kills: Promise<void>[] = [];
-      const bank: Program = new Program([...NODE_26, 'bank.mjs', ...args], {
+      const bank: Program = new Program([process.execPath, 'bank.mjs', ...args], {
         cwd: root,
         env: { QUORATE_SERVERS: servers },
         onOutput(text) {

@@ -25,10 +25,10 @@ cpSync(fileURLToPath(new URL('programs', import.meta.url)), root, { recursive: t
 const PACKAGES = [
   ...ORM_PACKAGES,
   'kysely@0.29.10',
-  '@mikro-orm/sql@7.2.5',
+  '@mikro-orm/sql@7.3.1',
   '@libsql/client@0.18.0',
   'knex@3.3.0',
-  'objection@4.4.3',
+  'objection@4.4.6',
 ];
 const PIP = ['python3', '-m', 'pip', 'install', '--quiet', '--disable-pip-version-check'];
 const installed = await Promise.all([
@@ -111,8 +111,21 @@ describe.skipIf(missing !== undefined)(`beside a node (${missing ?? 'installed'}
     expect(await runCommand(command)).toEqual(succeeded);
   });
 
-  test('Kysely 0.29 learns that an error has ended its transaction', async () => {
+  test('Kysely learns that an error has ended its transaction', async () => {
     const command = [process.execPath, join(root, 'kysely.mjs'), node.address];
     expect(await runCommand(command)).toEqual(succeeded);
+  });
+
+  test.for(['0.28.18', '0.29.9'])('Kysely %s is refused at the import', async (version) => {
+    const project = join(root, `kysely-${version}`);
+    expect(await installPackages(project, [`kysely@${version}`])).toMatchObject({ code: 0 });
+    copyPackage(join(project, 'node_modules/quorate'));
+    for (const file of ['quorate-kysely.js', 'quorate-kysely.cjs']) {
+      const entry = join(project, 'node_modules/quorate/dist/app', file);
+      expect(await runCommand([process.execPath, entry])).toMatchObject({
+        code: 1,
+        output: expect.stringContaining('needs Kysely 0.29.10 or newer'),
+      });
+    }
   });
 });

@@ -1,8 +1,9 @@
-import { Attempt, watchMethod } from '../../client/index.ts';
+import { Attempt } from '../../client/index.ts';
 import { pause, QuorateError, sharedValue } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { watchFlushes } from './mikro-orm.ts';
 import { adaptSequelize } from './sequelize.ts';
+import { watchCallbacks } from './unawaited-queries.ts';
 
 /** The methods by which Prisma, MikroORM and Sequelize run a callback in a transaction. */
 const METHODS = ['$transaction', 'transactional', 'transaction'];
@@ -27,7 +28,7 @@ export function watchTransactions<T extends object>(orm: T): T {
   }
   if (watched.has(orm)) return orm;
   adaptSequelize(orm);
-  watchMethod(orm, name);
+  watchCallbacks(orm, name, { defersQueries: name === '$transaction' });
   if (name === '$transaction') separateBatches(orm as Prisma);
   if (name === 'transactional') watchFlushes(orm);
   watched.add(orm);

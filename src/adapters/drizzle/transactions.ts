@@ -1,6 +1,6 @@
-import { watchMethod } from '../../client/index.ts';
 import { retryTransaction } from '../../client/public.ts';
 import { refuseUnknownOptions } from '../../common/base/index.ts';
+import { watchCallbacks } from '../connection/index.ts';
 import type { NestingTransaction } from '../libsql/libsql-transaction.ts';
 import type { Client } from '../libsql/libsql-types.ts';
 import { correctRawRows, type QuerySession } from './raw-rows.ts';
@@ -24,7 +24,7 @@ interface DrizzleTransaction {
 
 /** Gives the transactions of one database object the options `mode` and `retries`, and nested transactions that may overlap. */
 export function adaptTransactions({ session }: DrizzleInternals, client: Client): void {
-  watchMethod(session, 'transaction');
+  watchCallbacks(session, 'transaction');
   const { transaction } = session;
   // Drizzle passes no mode to its client, which a transaction uses only to begin.
   const concurrentSession: typeof session = Object.create(session, {

@@ -1,10 +1,9 @@
 import { pipeline } from 'node:stream/promises';
 import type { Knex } from 'knex';
 import Dialect, { type KnexQuery } from 'knex/lib/dialects/better-sqlite3/index.js';
-import { watchMethod } from '../../client/index.ts';
 import type { Transactional } from '../../client/public.ts';
 import { QuorateError, type Value } from '../../common/base/public.ts';
-import { asNumber, checkAdapterOptions, withGetter } from '../connection/index.ts';
+import { asNumber, checkAdapterOptions, watchCallbacks, withGetter } from '../connection/index.ts';
 import type { OrmTransactionOptions } from '../connection/transaction-options.ts';
 import { rejectFailedCommits } from './failed-commits.ts';
 import { KnexConnection } from './knex-connection.ts';
@@ -130,7 +129,7 @@ export function quorateClient(settings: QuorateClientConfig): typeof Knex.Client
   }
   // Knex makes the client of a transaction from the prototype, without calling the constructor.
   Object.assign(Client_SQLite3.prototype, { canCancelQuery: true });
-  watchMethod(Client_SQLite3.prototype, 'transaction');
+  watchCallbacks(Client_SQLite3.prototype, 'transaction', { hasManualCommits: true });
   rejectFailedCommits(Client_SQLite3);
   return Client_SQLite3;
 }

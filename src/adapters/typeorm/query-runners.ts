@@ -1,6 +1,5 @@
-import { watchMethod } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
-import { requireMethods } from '../connection/index.ts';
+import { requireMethods, watchCallbacks } from '../connection/index.ts';
 import {
   EntityKeys,
   type EventSource,
@@ -126,7 +125,7 @@ function watchManager(manager: Manager): Manager {
   if (manager.queryRunner === undefined) guardCallbacks(manager);
   else runners.get(manager.queryRunner)?.keys.watch(manager);
   orderReloadedRows(manager);
-  watchMethod(manager, 'transaction');
+  watchCallbacks(manager, 'transaction');
   return manager;
 }
 

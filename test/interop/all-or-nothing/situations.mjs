@@ -1,5 +1,5 @@
 // What can happen to a transaction of any ORM. Each situation returns what the application has seen.
-import { ok, rejects } from 'node:assert';
+import { deepEqual, equal, ok, rejects } from 'node:assert';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { quorateErrorOf } from 'quorate';
 import { transient } from './engines.mjs';
@@ -36,6 +36,24 @@ export async function afterTicks(ticks, work) {
 }
 
 export const TICKS = [0, 1, 2, 3, 4, 6, 8, 11, 15, 20, 30, 50];
+
+async function takeAndReturn(add) {
+  await add(1, -10);
+  await add(1, 10);
+}
+
+/** Runs a transaction whose writes cancel each other out. `work` passes the task that it does not await to `forget`. */
+async function expectAllOrNothing({ transaction, query }, work) {
+  let forgotten;
+  const forget = (task) => {
+    forgotten = endOf(task);
+  };
+  await transaction(async (tx) => await work(tx, forget)).catch((error) =>
+    equal(quorateErrorOf(error)?.code, 'TX_UNFINISHED', error),
+  );
+  await forgotten;
+  deepEqual(await query('select balance from account where id = 1'), [{ balance: 100 }]);
+}
 
 export const COMPARED = {
   async 'a branch writes after the rollback'({ retry, transaction }) {
@@ -115,6 +133,23 @@ export const WITHOUT_TRACE = {
       });
       await rejects(failing, /out of stock/);
       await Promise.allSettled(branches);
+    }
+  },
+
+  async 'the callback forgets to await two writes'(orm) {
+    for (const ticks of TICKS) {
+      await expectAllOrNothing(orm, ({ add }, forget) =>
+        forget(afterTicks(ticks, () => takeAndReturn(add))),
+      );
+    }
+  },
+
+  async 'the callback returns between two writes'(orm) {
+    for (const ticks of TICKS) {
+      await expectAllOrNothing(orm, async ({ add }, forget) => {
+        await add(1, -10);
+        forget(afterTicks(ticks, () => add(1, 10)));
+      });
     }
   },
 

@@ -3,7 +3,7 @@ import { isAbortedTransactionError, Kysely, sql } from 'kysely';
 import { connect } from 'quorate';
 import { QuorateDialect } from 'quorate/kysely';
 
-/* Kysely 0.29 and later is told which errors have ended its transaction. */
+/* Kysely is told which errors have ended its transaction. */
 
 const database = connect({ servers: [process.argv[2]], database: 'kysely' });
 await database.executeMultiple('create table t (a integer primary key); insert into t values (1)');

@@ -10,7 +10,7 @@ export const INSTALLING = { limitMs: 180_000, env: { NODE_EXTRA_CA_CERTS } };
 
 /** The ORMs that are no dependencies of the checkout. */
 export const ORM_PACKAGES = [
-  'typeorm@1.1.1',
+  'typeorm@1.1.4',
   'reflect-metadata@0.2.2',
   'sequelize@6.37.8',
   'prisma@7.10.1',
@@ -36,11 +36,11 @@ export const PRISMA_OFFLINE = {
 export const PRISMA_SCHEMA_ENGINE = {
   dependencies: {
     '@prisma/adapter-better-sqlite3': '7.10.1',
-    '@prisma/schema-engine-wasm': '8.1.0-1.d1b3f377ca835d73fd50954a5e22128b9ebdd6b8',
-    'better-sqlite3': '13.2.0',
+    '@prisma/schema-engine-wasm': '8.1.0-2.59be4fda12412a79eeb9c2ae727b6aa723593323',
+    'better-sqlite3': '13.3.0',
   },
   // Prisma's adapter asks for a version that would have to be compiled.
-  overrides: { 'better-sqlite3': '13.2.0' },
+  overrides: { 'better-sqlite3': '13.3.0' },
 };
 
 /** Runs `prisma generate` for a schema in a directory in which Prisma is installed. */
