@@ -7,7 +7,7 @@ import type { EngineOptions } from './options.ts';
 import { Vectors } from './vectors/vectors.ts';
 import { registerVfs } from './vfs/register-vfs.ts';
 import { type ByteFile, TemporaryFiles } from './vfs/temporary-files.ts';
-import type { Pointer } from './wasm/sqlite-exports.ts';
+import { LIMIT_LENGTH, type Pointer } from './wasm/sqlite-exports.ts';
 import { SqliteLibrary, sqliteError } from './wasm/sqlite-library.ts';
 
 /** SQLITE_OPEN_READWRITE | CREATE. */
@@ -17,7 +17,6 @@ const QUOTED_STRINGS = [1013, 1014];
 /** The smallest that SQLite uses. It discards a hot journal that is shorter than a sector, without rolling it back. */
 const SECTOR_BYTES = 512;
 const ENABLE_TRIGGER = 1003;
-const LIMIT_LENGTH = 0;
 const PROGRESS_OPERATIONS = 100_000;
 
 /** Files that nobody else uses. They are neither locked nor synced. */

@@ -1,8 +1,6 @@
 import { ByteWriter } from '../../common/base/index.ts';
-import { FUNCTION, type Pointer, TRANSIENT } from './wasm/sqlite-exports.ts';
+import { FUNCTION, LIMIT_LENGTH, type Pointer, TRANSIENT } from './wasm/sqlite-exports.ts';
 import type { SqlFunction, SqliteLibrary } from './wasm/sqlite-library.ts';
-
-const LIMIT_LENGTH = 0;
 
 /** The random bytes of one run of a statement, so that another run can get the same. */
 export class RandomRecord {

@@ -131,6 +131,19 @@ describe('a failed attempt leaves nothing behind (M21)', () => {
     expect(stored(world, 'select cents from account')).toEqual([100, 101, 7]);
   });
 
+  it('among concurrent writes, when SQLite rolls back its transaction for a row that is too long', () => {
+    const world = ready('create table item (id integer primary key, a, b)');
+    const half = `zeroblob(${LIMITS.valueBytes / 2})`;
+    const rows = ['1, 1, 1', `2, ${half}, ${half}`, '3, 1, 1'];
+    const requests = world.together(rows.map((row) => [`insert into item values (${row})`]));
+    expect(requests.map((request) => world.code(request))).toEqual([
+      'done',
+      'SQLITE_TOOBIG',
+      'done',
+    ]);
+    expect(stored(world, 'select id from item')).toEqual([1, 3]);
+  });
+
   it('or its error says that the outcome is unknown, when FAIL keeps the work of a trigger', () => {
     const world = ready(
       'create table item (name unique)',
@@ -160,6 +173,33 @@ describe('a limit of a fast path is never visible (M22)', () => {
     );
     const reader = new ShortReader(shortForks(world));
     expect(reader.read('main.db', '', sql, (statement) => statement.step())).toBeUndefined();
+  });
+
+  // Each exceeds the fork's limit on length, for which SQLite rolls back the whole transaction.
+  describe.each([
+    ['consensus', shortForks],
+    ['application', applicationForks],
+  ])('a long value in a later write on the %s thread', (thread, forks) => {
+    it.each([
+      ['update item set count = 1 where id = 2', 80_000, thread === 'application'],
+      ['update item set count = 1, text = zeroblob(90000) where id = 2', 90_000, false],
+      ['update item set count = 1, text = text || text where id = 2', 160_000, false],
+    ])('%s', (sql, length, staysHere) => {
+      const world = ready(
+        'create table item (id integer primary key, count, text)',
+        "insert into item values (1, 0, 'a'), (2, 0, hex(zeroblob(40000)))",
+      );
+      const client = new ForkClient(world, 1, forks(world));
+      client.begin();
+      client.run('update item set count = 1 where id = 1');
+      expect(client.run(sql)).toEqual({ rows: [], affected: 1 });
+      expect(client.here).toBe(staysHere ? 2 : 1);
+      // The limit holds again.
+      client.run('select text from item where id = 2');
+      expect(client.here).toBe(staysHere ? 2 : 1);
+      client.commit();
+      expect(stored(world, 'select count, length(text) from item')).toEqual([1, 1, 1, length]);
+    });
   });
 
   it('an entry of the row log that is too long for a fork', () => {

@@ -175,9 +175,9 @@ describe('REGEXP', () => {
   test('makes a write count as one that may take long', () => {
     const k = new EnginePair();
     k.write('create table t (a)');
-    const hasLoop = (value: string): boolean =>
-      effectsOf(k.writer, `insert into t values (${value})`, 'names').hasLoop;
-    expect(['? regexp ?', 'quorate_casefold(?)'].map(hasLoop)).toEqual([true, false]);
+    const isCostly = (value: string): boolean =>
+      effectsOf(k.writer, `insert into t values (${value})`, 'names').hasCostlyOperation;
+    expect(['? regexp ?', 'length(?)'].map(isCostly)).toEqual([true, false]);
   });
 
   test.each([

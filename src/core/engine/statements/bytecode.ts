@@ -40,10 +40,19 @@ const LASTING: ReadonlySet<string> = new Set(
   'AutoCommit Savepoint Vacuum ParseSchema CreateBtree SetCookie LoadAnalysis'.split(' '),
 );
 
+/** The usual functions of defaults and checks. Their results are short, and they read their arguments at most once. */
+const QUICK_FUNCTIONS: ReadonlySet<string> = new Set(
+  (
+    'abs current_date current_time current_timestamp date datetime julianday last_insert_rowid length random round ' +
+    'time typeof unixepoch'
+  ).split(' '),
+);
+
 /** What a statement, or a trigger that it fires, may do. */
 export interface ProgramEffects {
-  /** REGEXP counts as a loop, since one call can take long. */
   hasLoop: boolean;
+  /** Whether a single operation may make a long value or take long, as `||`, zeroblob() and REGEXP can. */
+  hasCostlyOperation: boolean;
   changesConnection: boolean;
   defersForeignKey: boolean;
   writesVirtualTable: boolean;
@@ -62,6 +71,7 @@ interface CallerConnection {
 export function effectsOf(on: CallerConnection, sql: string, quotes: DoubleQuotes): ProgramEffects {
   const effects: ProgramEffects = {
     hasLoop: false,
+    hasCostlyOperation: false,
     changesConnection: false,
     defersForeignKey: false,
     writesVirtualTable: false,
@@ -70,7 +80,8 @@ export function effectsOf(on: CallerConnection, sql: string, quotes: DoubleQuote
   };
   readProgram(on.prepare(`EXPLAIN ${sql}`, quotes), (opcode, row) => {
     const conflict = conflictModeOf(opcode, row);
-    effects.hasLoop ||= LOOPS.has(opcode) || callsRegexp(opcode, row);
+    effects.hasLoop ||= LOOPS.has(opcode);
+    effects.hasCostlyOperation ||= isCostly(opcode, row);
     effects.changesConnection ||= LASTING.has(opcode);
     effects.defersForeignKey ||= opcode === 'FkCounter' && row.double(COLUMN.p1) !== 0;
     effects.writesVirtualTable ||= opcode === 'VUpdate';
@@ -80,8 +91,11 @@ export function effectsOf(on: CallerConnection, sql: string, quotes: DoubleQuote
   return effects;
 }
 
-function callsRegexp(opcode: string, row: Statement): boolean {
-  return (opcode === 'Function' || opcode === 'PureFunc') && row.text(COLUMN.p4) === 'regexp(2)';
+function isCostly(opcode: string, row: Statement): boolean {
+  if (opcode !== 'Function' && opcode !== 'PureFunc') return opcode === 'Concat';
+  // The operand is a name and the number of arguments, such as `regexp(2)`.
+  const [name] = row.text(COLUMN.p4).split('(');
+  return !QUICK_FUNCTIONS.has(name);
 }
 
 function conflictModeOf(opcode: string, row: Statement): number | undefined {

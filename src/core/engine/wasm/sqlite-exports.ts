@@ -170,3 +170,6 @@ export interface SqliteExports {
   sqlite3_column_blob(statement: Pointer, column: number): Pointer;
   sqlite3_column_bytes(statement: Pointer, column: number): number;
 }
+
+/** For sqlite3_limit: the length of a string, blob or row. */
+export const LIMIT_LENGTH = 0;

@@ -7,9 +7,9 @@ import {
 } from '../../engine/index.ts';
 
 /**
- * How a query, INSERT, UPDATE or DELETE may run outside the SQL thread. `query`: with a time limit. `short`: a write without loops, which
- * needs no time limit. `long`: a write that may be interrupted or end the transaction, so that earlier writes must be
- * saved first. `virtual`: a long write to a virtual table, which may put off much of its work. `elsewhere`: not at all.
+ * How a query, INSERT, UPDATE or DELETE may run outside the SQL thread. `query`: with a time limit. `short`: a write without loops
+ * or costly operations, which needs no limits. `long`: a write that may exceed a limit or end the transaction, so that earlier writes
+ * must be saved first. `virtual`: a long write to a virtual table, which may put off much of its work. `elsewhere`: not at all.
  */
 export type RunMode = 'short' | 'query' | 'long' | 'virtual' | 'elsewhere';
 
@@ -41,5 +41,6 @@ function writeModeOf(connection: Connection, sql: string, quotes: DoubleQuotes):
   // Deferred foreign keys need the SQL thread: a temporary violation would fail this thread's private COMMITs.
   if (effects.defersForeignKey || effects.changesConnection) return 'elsewhere';
   if (effects.writesVirtualTable) return 'virtual';
-  return effects.hasLoop || effects.rollsBackOnConflict ? 'long' : 'short';
+  const isLong = effects.hasLoop || effects.hasCostlyOperation || effects.rollsBackOnConflict;
+  return isLong ? 'long' : 'short';
 }
