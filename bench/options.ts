@@ -84,7 +84,7 @@ what is no rate, then how each contestant was set up.
   --out DIRECTORY   where table.md, table.json, table.svg and latencies.svg are put (default bench/results/latest)
 
 Peers: PostgreSQL (Debian's postgresql), C dqlite (gcc, libdqlite-dev and libsqlite3-dev of Debian),
-better-sqlite3 (on Node 22 or newer) and libsql (from npm, unreplicated). Rows that
+better-sqlite3 and libsql (from npm, unreplicated). Rows that
 end in -go need golang-go and golang-github-canonical-go-dqlite-dev. What cannot be had or fails is left out, and every row that misses
 it says so and why. Only --publish fails for that reason, and then leaves the manual as it is.
 

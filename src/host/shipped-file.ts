@@ -76,7 +76,7 @@ export function shippedFile(name: ShippedFile): Buffer {
 }
 
 /**
- * Caps a worker's V8 young generation at an eighth of Node 20's default, which frees unused buffers sooner at the same
+ * Caps a worker's V8 young generation far below the default, which frees unused buffers sooner at the same
  * throughput. Its minimum size is not set, since that needs a V8 flag that makes each thread recompile Node's code.
  */
 const resourceLimits = { maxYoungGenerationSizeMb: 6, codeRangeSizeMb: CODE_RANGE_MB };

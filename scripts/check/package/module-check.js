@@ -42,7 +42,6 @@ main();
 
 export function checkModuleSystems(project) {
   writeFileSync(join(project, 'both.cjs'), PROGRAM);
-  const flags = process.features.require_module ? ['--no-experimental-require-module'] : [];
-  run(process.execPath, [...flags, 'both.cjs'], project);
+  run(process.execPath, ['--no-require-module', 'both.cjs'], project);
   console.log('require and import: one instance of every entry point');
 }

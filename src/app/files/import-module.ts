@@ -4,7 +4,7 @@ import { codeOf, messageOf, type QuorateError } from '../../common/base/index.ts
 import { importFile, UnsupportedTypeScript } from './generated-typescript.ts';
 
 /**
- * Imports a JavaScript module and returns its exports. `refused` creates the error to throw on failure. If this Node.js
+ * Imports a JavaScript module and returns its exports. `refused` creates the error to throw on failure. If Node.js
  * cannot run a TypeScript file, the message advises building it, and `built` describes the file to pass instead.
  */
 export async function importModule(
@@ -15,12 +15,6 @@ export async function importModule(
   try {
     return await load(resolve(path));
   } catch (cause) {
-    if (codeOf(cause) === 'ERR_UNKNOWN_FILE_EXTENSION') {
-      throw refused(
-        `is TypeScript, which this version of Node.js cannot run: compile it first and pass ${built}, or use Node.js 22.18 or newer`,
-        cause,
-      );
-    }
     // The reason becomes part of a message of one line, in which line breaks would be shown escaped.
     const reason = messageOf(cause).trim().replaceAll(/\s+/g, ' ');
     const remedy =

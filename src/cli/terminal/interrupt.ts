@@ -5,7 +5,7 @@ export const INTERRUPTED_CODE = 130;
 
 /**
  * Calls `run` with a signal that the first SIGINT or SIGTERM aborts. One after that, a second or more later, kills the process.
- * SIGHUP aborts it too, and ends the process once `run` has removed its temporary files, which may be decrypted.
+ * SIGHUP aborts it too, so that `run` removes its temporary files, which may be decrypted.
  */
 export async function interruptible<T>(
   run: (signal: AbortSignal, stop: () => void) => Promise<T>,
@@ -16,9 +16,7 @@ export async function interruptible<T>(
     release();
     abort.abort();
   };
-  let isHungUp = false;
   const hangUp = (): void => {
-    isHungUp = true;
     // Writes to a closed terminal fail, which would end the process before it has cleaned up.
     ignoreOutputErrors();
     abort.abort();
@@ -33,8 +31,6 @@ export async function interruptible<T>(
     release();
     process.stderr.off('error', ignore);
     process.off('SIGHUP', hangUp);
-    // Node 20 aborts on a normal exit if its terminal is gone.
-    if (isHungUp) process.kill(process.pid, 'SIGHUP');
   }
 }
 

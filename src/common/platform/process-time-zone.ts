@@ -33,7 +33,7 @@ function findName(): string {
   const now = new Date();
   const seconds = -60 * now.getTimezoneOffset();
   const { timeZone = '' } = new Intl.DateTimeFormat().resolvedOptions();
-  // For an unusual TZ, `Intl` has no name or a wrong one. UTC as an offset spares a node loading `Intl`.
+  // For an unusual TZ, `Intl` has no name or a wrong one. UTC as an offset spares a node loading the zones.
   const isRegion = /^[A-Z]/.test(timeZone) && timeZone !== 'UTC';
   if (isRegion && timeZoneNamed(timeZone)?.(now.getTime()) === seconds) return timeZone;
   const hoursAndMinutes = new Date(Math.abs(seconds) * 1000).toISOString().slice(11, 16);

@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { copyFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import process from 'node:process';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { DatabaseSync } from 'node:sqlite';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { QuorateNode } from '../../../dist/index.js';
 import {
   answerOf,
@@ -19,7 +19,6 @@ import { directoryForFile } from '../../support/temporary-directory.ts';
 const root = directoryForFile('move');
 const CONTAINER = ['-r', '--pid', '--fork', '--mount-proc'];
 const hasContainers = spawnSync('unshare', [...CONTAINER, 'true']).status === 0;
-const hasSqlite = Number.parseInt(process.versions.node, 10) >= 24;
 let node: QuorateNode;
 
 beforeAll(async () => {
@@ -30,8 +29,7 @@ afterAll(async () => {
   await stopAll();
 });
 
-function application(name: string): { exec(sql: string): void; close(): void } {
-  const { DatabaseSync } = createRequire(import.meta.url)('node:sqlite');
+function application(name: string): DatabaseSync {
   const db = new DatabaseSync(join(root, name));
   db.exec('pragma journal_mode = wal; create table sale (id); insert into sale values (1)');
   return db;
@@ -41,35 +39,33 @@ const restore = (name: string) => ['restore', '-s', node.address, `--only=${name
 const move = (name: string) => [...restore(name), '--move', join(root, name)];
 const salesIn = (name: string) => node.database(name).query('select id from sale');
 
-describe.skipIf(!hasSqlite)('with node:sqlite', () => {
-  test('a file that was closed is moved without a doubt', async () => {
-    application('closed.db').close();
-    const { code, said } = await answerOf(move('closed.db'));
-    expect(code).toBe(0);
-    expect(said).not.toContain('cannot tell');
-  });
-
-  test('the file of an application that has ended without closing it is moved', async () => {
-    const db = application('live.db');
-    for (const suffix of ['', '-wal', '-shm'])
-      copyFileSync(join(root, `live.db${suffix}`), join(root, `ended.db${suffix}`));
-    db.close();
-    const said = expect.stringContaining('cannot tell');
-    expect(await answerOf(move('ended.db'))).toEqual({ code: 0, said });
-    expect(await salesIn('ended.db')).toEqual([{ id: 1 }]);
-  });
-
-  test.skipIf(!hasContainers)(
-    'the advice saves the later commits of an application in another container',
-    async () => {
-      const db = application('open.db');
-      const command = ['unshare', ...CONTAINER, process.execPath, PROGRAM, ...move('open.db')];
-      const { stderr } = await new Program(command).finish();
-      const advice = /cannot tell .* without --move and with the file (\S+)\. /.exec(stderr);
-      db.exec('insert into sale values (2)');
-      db.close();
-      expect(await answerOf([...restore('open.db'), `${advice?.[1]}`])).toMatchObject({ code: 0 });
-      expect(await salesIn('open.db')).toEqual([{ id: 1 }, { id: 2 }]);
-    },
-  );
+test('a file that was closed is moved without a doubt', async () => {
+  application('closed.db').close();
+  const { code, said } = await answerOf(move('closed.db'));
+  expect(code).toBe(0);
+  expect(said).not.toContain('cannot tell');
 });
+
+test('the file of an application that has ended without closing it is moved', async () => {
+  const db = application('live.db');
+  for (const suffix of ['', '-wal', '-shm'])
+    copyFileSync(join(root, `live.db${suffix}`), join(root, `ended.db${suffix}`));
+  db.close();
+  const said = expect.stringContaining('cannot tell');
+  expect(await answerOf(move('ended.db'))).toEqual({ code: 0, said });
+  expect(await salesIn('ended.db')).toEqual([{ id: 1 }]);
+});
+
+test.skipIf(!hasContainers)(
+  'the advice saves the later commits of an application in another container',
+  async () => {
+    const db = application('open.db');
+    const command = ['unshare', ...CONTAINER, process.execPath, PROGRAM, ...move('open.db')];
+    const { stderr } = await new Program(command).finish();
+    const advice = /cannot tell .* without --move and with the file (\S+)\. /.exec(stderr);
+    db.exec('insert into sale values (2)');
+    db.close();
+    expect(await answerOf([...restore('open.db'), `${advice?.[1]}`])).toMatchObject({ code: 0 });
+    expect(await salesIn('open.db')).toEqual([{ id: 1 }, { id: 2 }]);
+  },
+);

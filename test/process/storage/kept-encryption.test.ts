@@ -290,6 +290,6 @@ test('a closed terminal leaves no decrypted backup behind', async () => {
   ];
   for (const command of commands) {
     const ended = await quorateInterrupted([...command, ...source], temporary, 'SIGHUP');
-    expect([ended.signal, fs.readdirSync(temporary)]).toEqual(['SIGHUP', []]);
+    expect([ended.code, fs.readdirSync(temporary)]).toEqual([130, []]);
   }
 });

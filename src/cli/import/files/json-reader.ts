@@ -13,7 +13,7 @@ const HALF_CHARACTER = /\p{Surrogate}/u;
 
 /**
  * Finds the objects of JSON Lines, or of a JSON array, and cuts them into keys and values. `JSON.parse` checks and reads
- * those parts. It cannot take the whole: an array may not fit into memory, and Node 20 would round large numbers.
+ * those parts. It cannot take the whole, since an array may not fit into memory.
  */
 export class JsonReader {
   #line = 1;

@@ -1,6 +1,6 @@
 import type { TimeFormat } from './settings.ts';
 import { type Count, refuse } from './types.ts';
-import { DAY_MS, instantsIn, offsetMs } from './zone.ts';
+import { DAY_MS, instantsIn } from './zone.ts';
 
 const TIME =
   /^(\d{4}-\d\d-\d\d)(?:[T ]((?:[01]\d|2[0-3]):[0-5]\d)(:[0-5]\d)?(?:\.(\d+))? ?(Z|UTC|[-+]\d\d(?::?[0-5]\d){0,2})?)?$/;
@@ -47,8 +47,9 @@ function startOf(day: string): number {
 
 function parseOffset(zone: string): number {
   if (UTC_OFFSETS.has(zone)) return 0;
-  const [, sign = '+', hours, minutes, seconds] = OFFSET.exec(zone) ?? [];
-  return offsetMs(sign, hours, minutes, seconds);
+  const [, sign, hours = 0, minutes = 0, seconds = 0] = OFFSET.exec(zone) ?? [];
+  const ms = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;
+  return sign === '-' ? -ms : ms;
 }
 
 /**

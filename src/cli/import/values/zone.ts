@@ -1,13 +1,9 @@
+import { must } from '../../../common/base/index.ts';
+import { timeZoneNamed } from '../../../common/time-zones/index.ts';
+
 export const DAY_MS = 86_400_000;
 /** About 180 years of days. */
 const MAX_CACHED_DAYS = 65_536;
-const OFFSET = /GMT([-+])(\d\d):(\d\d)(?::(\d\d))?$/;
-
-/** Returns an offset from UTC in ms. */
-export function offsetMs(sign: string, hours = '0', minutes = '0', seconds = '0'): number {
-  const ms = ((Number(hours) * 60 + Number(minutes)) * 60 + Number(seconds)) * 1000;
-  return sign === '-' ? -ms : ms;
-}
 
 /**
  * Returns a function that finds the instant at which the clocks of a zone show a time. Both are ms since 1970.
@@ -17,13 +13,9 @@ export function offsetMs(sign: string, hours = '0', minutes = '0', seconds = '0'
  */
 export function instantsIn(timeZone: string): (wallClock: number) => number {
   if (timeZone === 'UTC') return (wallClock) => wallClock;
-  const format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+  const zone = must(timeZoneNamed(timeZone));
+  const offsetAt = (instant: number): number => zone(instant) * 1000;
   const offsets = new Map<number, number>();
-
-  function offsetAt(instant: number): number {
-    const [, sign = '+', hours, minutes, seconds] = OFFSET.exec(format.format(instant)) ?? [];
-    return offsetMs(sign, hours, minutes, seconds);
-  }
 
   function offsetOnDay(day: number): number {
     let offset = offsets.get(day);

@@ -66,8 +66,8 @@ export async function openDisk(path: string, options: DiskOptions = {}): Promise
 }
 
 /**
- * Creates a directory and its missing parents, making each durable before its children. Avoids `recursive`, with which
- * Node 20 retries for ever if the system answers ENOENT for an existing parent, as it does below /proc.
+ * Creates a directory and its missing parents, making each durable before its children, which `mkdir` with
+ * `recursive` does not.
  */
 async function makeDirectory(path: string): Promise<void> {
   const parent = dirname(path);

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { tooLittleAddressSpace } from '../../base/index.ts';
 
-/** What each of our threads reserves for compiled code. Node 24 would take four times as much. */
+/** What each of our threads reserves for compiled code. By default it would take four times as much. */
 export const CODE_RANGE_MB = 128;
 /** That, and a thread's stack and heaps. */
 const THREAD_BYTES = 2 * CODE_RANGE_MB * 1024 * 1024;

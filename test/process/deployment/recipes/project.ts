@@ -65,7 +65,7 @@ export class Project {
     return new Program([process.execPath, program, ...args], { cwd: this.directory, env });
   }
 
-  /** Compiles `service.mjs` together with the project's TypeScript, which Node 20 cannot load. */
+  /** Compiles `service.mjs` together with the project's TypeScript, as a deployment would. */
   async buildService(): Promise<void> {
     const input = join(this.directory, 'service.mjs');
     fs.copyFileSync(new URL('service.mjs', import.meta.url), input);
