@@ -12,7 +12,7 @@ export class Exchange {
   /** See `Identity.certificate`. */
   readonly certificate: string | undefined;
   rights: Rights = NO_RIGHTS;
-  /** The database that the URL names; '' = the default. */
+  /** The database that the URL or a header names; '' = the default. */
   database = '';
   /** Memory reserved for this request from the server's limit. It is released when the response has been sent. */
   readonly share: MemoryReservation;

@@ -1,4 +1,10 @@
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import {
+  createServer,
+  type IncomingMessage,
+  type Server,
+  type ServerResponse,
+  STATUS_CODES,
+} from 'node:http';
 import { type Socket, Server as TcpServer } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { SecureContextOptions, TLSSocket, Server as TlsServer } from 'node:tls';
@@ -29,6 +35,7 @@ import { dashboardService } from './dashboard/dashboard-service.ts';
 import { pageService } from './dashboard/page-files.ts';
 import { recordPast } from './dashboard/past.ts';
 import { Exchange } from './exchange.ts';
+import { badName, chosenDatabase, nameInSocketPath, nameInUrl } from './hrana/chosen-database.ts';
 import { hranaService } from './hrana/hrana-service.ts';
 import { HttpStreams } from './hrana/http-streams.ts';
 import { SocketSession } from './hrana/socket-session.ts';
@@ -115,6 +122,7 @@ export class HttpServer {
       memory: memoryBudget(limits),
       streams: new StreamCapacity(limits),
       defaultDatabase,
+      hasChosenDefault: options.database !== undefined,
       database: (name, caller = { tenant: '' }) =>
         client().database(
           name || defaultDatabase,
@@ -129,7 +137,7 @@ export class HttpServer {
       nodeStateService(options),
       changesService(this.#context),
       locksService(this.#context),
-      hranaService(this.#streams, options.database !== undefined),
+      hranaService(this.#streams),
     ];
     if (options.dashboard !== 'off') {
       this.#services.push(
@@ -248,10 +256,11 @@ export class HttpServer {
   /** Checks the token, unless the endpoint is public, and lets the endpoint answer. */
   async #serve(endpoint: Endpoint, exchange: Exchange, method: string): Promise<void> {
     const { access, defaultDatabase } = this.#context;
-    const { type, database = '' } = endpoint;
+    const { type, database, ifUnnamed } = endpoint;
     if (REQUIRED_RIGHTS.http[type] === 'public') return await endpoint.answer(exchange);
-    exchange.database = databaseName(database);
     const { token, request } = exchange;
+    if (database !== undefined) exchange.database = chosenDatabase(request, nameInUrl(database));
+    if (exchange.database === '' && ifUnnamed !== undefined) throw badName(ifUnnamed);
     const rights = await access.authorize(token, type, exchange.database || defaultDatabase);
     if (method === 'GET') access.checkHost(request);
     await exchange.withRights(rights, () => endpoint.answer(exchange));
@@ -289,15 +298,17 @@ export class HttpServer {
     let database: string;
     try {
       access.checkOrigin(request);
-      database = databaseName(pathOf(request).replaceAll('/', ''));
-    } catch {
-      refuseBytes(socket, '403 Forbidden');
+      database = chosenDatabase(request, nameInSocketPath(pathOf(request)));
+    } catch (error) {
+      const { status, message } = this.#refusal(error);
+      refuseBytes(socket, `${status} ${STATUS_CODES[status]}`, `${message}\n`);
       return;
     }
     const token = tokenOf(request);
     const client = request.socket.remoteAddress ?? '';
     const certificate = this.#certificates.get(request.socket);
-    const options = { context: this.#context, database, client, token, certificate };
+    const { host } = request.headers;
+    const options = { context: this.#context, database, client, token, certificate, host };
     const begin = (webSocket: WebSocket): void => {
       const session = new SocketSession(webSocket, options);
       this.#sessions.add(session);
@@ -341,20 +352,8 @@ function pathOf({ url = '' }: IncomingMessage): string {
   return url.replace(/[?#].*$/s, '').replace(/\/{2,}/g, '/');
 }
 
-/** Decodes a name from a URL. Throws HttpError. */
-function databaseName(encoded: string): string {
-  try {
-    return decodeURIComponent(encoded);
-  } catch {
-    throw new HttpError(
-      400,
-      'DATABASE_NAME',
-      'the database name in the URL has invalid percent-encoding',
-    );
-  }
-}
-
-function refuseBytes(socket: Duplex, status: string): void {
-  if (socket.writable) socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`);
+function refuseBytes(socket: Duplex, status: string, text = ''): void {
+  const type = text === '' ? '' : 'Content-Type: text/plain\r\n';
+  if (socket.writable) socket.end(`HTTP/1.1 ${status}\r\n${type}Connection: close\r\n\r\n${text}`);
   else socket.destroy();
 }

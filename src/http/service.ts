@@ -6,6 +6,8 @@ export interface Endpoint {
   readonly type: HttpRequestType;
   /** The database as the URL names it, if the endpoint is about one. */
   readonly database?: string;
+  /** The refusal of a request that names no database, if it must not get the default one. */
+  readonly ifUnnamed?: string | undefined;
   answer(exchange: Exchange): Promise<void>;
   /** May answer a request that has failed with `error` in its own way. Returns false to have it refused as usual. */
   recover?(exchange: Exchange, error: unknown): boolean;

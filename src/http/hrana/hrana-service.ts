@@ -1,6 +1,7 @@
-import { HttpError } from '../http-error.ts';
+import { VERSION } from '../../common/base/index.ts';
 import type { Endpoint, Service } from '../service.ts';
 import { parseRecord } from './fields.ts';
+import { checkHostNamesNoDatabase } from './host-database.ts';
 import type { HranaHandler, HttpStreams } from './http-streams.ts';
 import { answerCursor, answerPipeline } from './pipeline.ts';
 import { answerRequest, answerStatements } from './single-request.ts';
@@ -15,7 +16,10 @@ const CALLS: Readonly<Record<string, HranaHandler>> = {
 };
 /** Matches a Hrana URL path: an optional database name, then an endpoint such as `v2/pipeline`, or just `v2`. */
 const PATH = /^(?:\/([^/]+))??\/(v[123](?:\/[a-z]+)?|)\/?$/;
-const VERSION = /^v\d$/;
+/** DBeaver's driver posts to the URL as it was typed, which may lack the last slash. */
+const ONLY_NAME = /^\/([^/]+)()$/;
+const PROTOCOL_VERSION = /^v\d$/;
+const SERVER_VERSION = /^(?:\/[^/]+)?\/version$/;
 
 /**
  * The calls of `@libsql/client` and Python's `libsql-client`. Given `http://HOST:PORT/shop`, these leave `shop` out of
@@ -25,28 +29,36 @@ const MAY_DROP_NAME = /^v[12]\//;
 const NO_DATABASE =
   "the request names no database. End the client's URL with the database's name and a slash, as in http://HOST:PORT/app/, because @libsql/client drops whatever follows the last slash. If all clients use one database, you can start the node with --http-database app (QUORATE_HTTP_DATABASE) instead";
 
-/**
- * Hrana over HTTP, versions 1 to 3, and libSQL's earlier protocol. `hasChosenDefault` says whether the operator has named
- * the database for URLs without one.
- */
-export function hranaService(streams: HttpStreams, hasChosenDefault: boolean): Service {
+/** Hrana over HTTP, versions 1 to 3, and libSQL's earlier protocol. */
+export function hranaService(streams: HttpStreams): Service {
+  const { context } = streams;
   return (method, path) => {
-    const [, database = '', call] = PATH.exec(path) ?? [];
+    if (method === 'GET' && SERVER_VERSION.test(path)) return serverVersion;
+    const [, database = '', call] = PATH.exec(path) ?? ONLY_NAME.exec(path) ?? [];
     if (call === undefined) return undefined;
-    if (method === 'GET' && VERSION.test(call)) return isServed;
+    if (method === 'GET' && PROTOCOL_VERSION.test(call)) return isServed;
     const answer = CALLS[call];
     if (method !== 'POST' || answer === undefined) return undefined;
-    if (database === '' && !hasChosenDefault && MAY_DROP_NAME.test(call))
-      throw new HttpError(400, 'DATABASE_NAME', NO_DATABASE);
     return {
       type: 'sql',
       database,
+      ifUnnamed: !context.hasChosenDefault && MAY_DROP_NAME.test(call) ? NO_DATABASE : undefined,
       answer: async (exchange) => {
-        await answer(exchange, parseRecord(await exchange.body(), 'the body'), streams);
+        const { request, rights } = exchange;
+        const body = parseRecord(await exchange.body(), 'the body');
+        if (exchange.database === '')
+          await checkHostNamesNoDatabase(context, request.headers.host, rights);
+        await answer(exchange, body, streams);
       },
     };
   };
 }
+
+/** Answers `GET /version` with a name, a number and a remark, which is the form that DBeaver parses. */
+const serverVersion: Endpoint = {
+  type: 'version',
+  answer: async (exchange) => exchange.answer(200, 'text/plain', `Quorate ${VERSION} (Hrana 3)\n`),
+};
 
 /** Answers `GET /v2` and the like. */
 const isServed: Endpoint = {
