@@ -1,18 +1,19 @@
 import { isBytes } from '../../common/base/index.ts';
 import { absolutePath } from '../../common/platform/index.ts';
-import { splitStatements } from '../../common/sql/index.ts';
+import { isBlank, splitStatements, tokens } from '../../common/sql/index.ts';
 import { fileOf, refusal, SyncConnection } from '../bridge/index.ts';
 import {
   argument,
   invalidState,
   invalidType,
   invalidValue,
+  outOfRange,
   sqliteErrorOf,
   withCode,
 } from './node-errors.ts';
 import type * as Types from './node-sqlite-types.ts';
 import { type Modes, StatementSync } from './statement-sync.ts';
-import { TagStore } from './tag-store.ts';
+import { SQLTagStore } from './tag-store.ts';
 
 const MODES: Modes = {
   readBigInts: false,
@@ -28,11 +29,15 @@ const SWITCHES = {
   allowExtension: false,
   defensive: true,
 };
+/** These options are checked, but have no effect. */
+const PREPARE_SWITCHES = { persistent: false };
+const AGGREGATE_SWITCHES = { useBigIntArguments: false, varargs: false, directOnly: false };
+const FUNCTION_SWITCHES = { ...AGGREGATE_SWITCHES, deterministic: false };
 const CACHE_SIZE = -2_000;
 const BACKUP_RATE = 100;
 const TAG_STORE_CAPACITY = 1000;
 
-/** The class `DatabaseSync` of `node:sqlite`. */
+/** The class `Database` of `node:sqlite`, which is also exported as `DatabaseSync`. */
 export class DatabaseSync implements Types.DatabaseSync {
   readonly #file: ReturnType<typeof fileOf>;
   readonly #switches: typeof SWITCHES;
@@ -94,18 +99,23 @@ export class DatabaseSync implements Types.DatabaseSync {
     this.#opened().exec(argument('sql', 'a string', script));
   }
 
-  prepare(text: string, options?: unknown): Types.StatementSync {
+  prepare(text: string, given?: unknown): Types.StatementSync {
     const connection = this.#opened();
     const [sql] = splitStatements(argument('sql', 'a string', text));
-    const modes = booleansOf(argument('options', 'an object', options, {}), this.#modes);
+    const options = argument('options', 'an object', given, {});
+    const modes = booleansOf(options, this.#modes);
+    booleansOf(options, PREPARE_SWITCHES);
     if (sql === undefined) throw invalidValue('The SQL query contains no statements.');
     connection.compile(sql);
-    return new StatementSync(connection, sql, modes);
+    return new StatementSync(connection, { sql, source: sourceOf(sql, text) }, modes);
   }
 
   createTagStore(capacity: number = TAG_STORE_CAPACITY): Types.SQLTagStore {
     this.#opened();
-    return new TagStore(this, capacity);
+    const rule = 'The "maxSize" argument must be a positive integer.';
+    if (typeof capacity !== 'number') throw invalidType(rule);
+    if (capacity <= 0 || (capacity | 0) !== capacity) throw outOfRange(rule);
+    return new SQLTagStore(this, capacity, () => this.#opened());
   }
 
   location(name?: string): string | null {
@@ -128,7 +138,7 @@ export class DatabaseSync implements Types.DatabaseSync {
     given: unknown = {},
   ): Promise<number> => {
     if (!(source instanceof DatabaseSync))
-      throw invalidType('The "sourceDb" argument must be an object.');
+      throw invalidType('The "sourceDb" argument must be an instance of Database.');
     const connection = source.#opened();
     const file = fileOf(pathOf(path)).path;
     const options = argument('options', 'an object', given);
@@ -139,10 +149,7 @@ export class DatabaseSync implements Types.DatabaseSync {
         throw refusal('attached');
     }
     if (file === undefined) throw invalidValue('The "path" argument must name a file.');
-    if (rate <= 0) {
-      const error = new RangeError('The "options.rate" argument must be a positive integer.');
-      throw withCode('ERR_OUT_OF_RANGE', error);
-    }
+    if (rate <= 0) throw outOfRange('The "options.rate" argument must be a positive integer.');
     return connection.backup(file, {
       first: rate,
       after(state) {
@@ -153,11 +160,17 @@ export class DatabaseSync implements Types.DatabaseSync {
   };
 
   enableDefensive(isOn: boolean): void {
+    this.#opened();
     argument('active', 'a boolean', isOn);
   }
 
   enableLoadExtension(isOn: boolean): void {
-    argument('allow', 'a boolean', isOn);
+    this.#opened();
+    if (argument('allow', 'a boolean', isOn) && !this.#switches.allowExtension) {
+      throw invalidState(
+        'Cannot enable extension loading because it was disabled at database creation.',
+      );
+    }
   }
 
   get limits(): never {
@@ -167,14 +180,20 @@ export class DatabaseSync implements Types.DatabaseSync {
   function(name: string, ...rest: unknown[]): void {
     const { functions } = this.#opened();
     argument('name', 'a string', name);
+    if (rest.length > 1) booleansOf(argument('options', 'an object', rest[0]), FUNCTION_SWITCHES);
     argument('function', 'a function', rest.at(-1));
     functions.register(name);
   }
 
-  aggregate(name: string, options?: unknown): void {
+  aggregate(name: string, given?: unknown): void {
     const { functions } = this.#opened();
     argument('name', 'a string', name);
-    argument('options.step', 'a function', argument('options', 'an object', options).step);
+    const options = argument('options', 'an object', given);
+    if (options.start === undefined)
+      throw invalidType('The "options.start" argument must be a function or a primitive value.');
+    argument('options.step', 'a function', options.step);
+    booleansOf(options, AGGREGATE_SWITCHES);
+    if (options.inverse !== undefined) argument('options.inverse', 'a function', options.inverse);
     functions.register(name);
   }
 
@@ -201,6 +220,16 @@ export class DatabaseSync implements Types.DatabaseSync {
   deserialize(): never {
     throw refusal('deserialize');
   }
+}
+
+/** Returns what `sqlite3_sql` would for `sql`, the first statement of a text: all up to its semicolon, or else the whole text. */
+function sourceOf(sql: string, text: string): string {
+  if (sql === text || !sql.endsWith(';')) return text;
+  for (const token of tokens(text)) {
+    if (!isBlank(token) && text[token.start] !== ';')
+      return text.slice(0, token.start + sql.length);
+  }
+  return text;
 }
 
 function booleansOf<K extends string>(

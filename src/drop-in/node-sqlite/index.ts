@@ -1,5 +1,5 @@
 /**
- * The interface of `node:sqlite`, as in Node 24 and 26, on the cluster that the variables `QUORATE_…` name.
+ * The interface of `node:sqlite`, as in Node 26, on the cluster that the variables `QUORATE_…` name.
  * @module quorate/node-sqlite
  */
 import {
@@ -59,11 +59,11 @@ export const StatementSync: abstract new (...args: never[]) => StatementSync =
   statement.StatementSync;
 
 export type Database = Types.DatabaseSync;
-/** The name of `DatabaseSync` from Node 26 on. */
+/** Another name of `DatabaseSync`. */
 export const Database: typeof DatabaseSync = DatabaseSync;
 
 export type Statement = Types.StatementSync;
-/** The name of `StatementSync` from Node 26 on. */
+/** Another name of `StatementSync`. */
 export const Statement: typeof StatementSync = StatementSync;
 
 /** Exists so that importing it succeeds. Like `createSession`, it throws NOT_SUPPORTED. */
@@ -73,9 +73,9 @@ export class Session {
   }
 }
 
-// The bundler renames the classes, since these constants have their names.
-Object.defineProperty(DatabaseSync, 'name', { value: 'DatabaseSync' });
-Object.defineProperty(StatementSync, 'name', { value: 'StatementSync' });
+// Logs and libraries know the classes by Node's names.
+Object.defineProperty(Database, 'name', { value: 'Database' });
+Object.defineProperty(Statement, 'name', { value: 'Statement' });
 
 /** Writes the committed data to a file of this machine, without blocking. Returns the number of pages. */
 export const backup: (
@@ -88,5 +88,6 @@ export const backup: (
   return localBackup(pathOf(path), () => real.backup(source, path, ...rest));
 };
 
-/** Empty, because Node's constants belong to changesets and authorizers. It exists so that importing it succeeds. */
-export const constants: Readonly<Record<string, number>> = Object.freeze({});
+/** Node's constants for changesets and authorizers, which only the local databases of `quorate/register` have. Otherwise empty. */
+export const constants: Readonly<Record<string, number>> =
+  Object(realDrivers.get('node:sqlite')).constants ?? {};

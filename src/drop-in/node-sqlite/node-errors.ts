@@ -48,6 +48,10 @@ export function invalidValue(message: string): Error {
   return withCode('ERR_INVALID_ARG_VALUE', new TypeError(message));
 }
 
+export function outOfRange(message: string): Error {
+  return withCode('ERR_OUT_OF_RANGE', new RangeError(message));
+}
+
 interface Kinds {
   'a boolean': boolean;
   'a string': string;

@@ -1,7 +1,8 @@
 /** The path of a database file. A `URL` must have the scheme `file:`. */
 export type DatabasePath = string | Uint8Array | { readonly href: string };
 
-export type SQLInputValue = null | number | bigint | string | boolean | ArrayBufferView;
+export type SQLInputValue =
+  undefined | null | number | bigint | string | boolean | ArrayBufferView | ArrayBufferLike;
 export type SQLOutputValue = null | number | bigint | string | Uint8Array;
 export type SQLRow = Record<string, SQLOutputValue>;
 
@@ -48,10 +49,11 @@ export interface StatementColumnMetadata {
 export interface StatementSync extends Disposable {
   readonly sourceSQL: string;
   readonly expandedSQL: string;
+  /** Without `readBigInts`, throws ERR_OUT_OF_RANGE after the statement has run if a number cannot hold `lastInsertRowid`. */
   run(...values: SQLParameters): StatementResultingChanges;
   get(...values: SQLParameters): SQLRow | undefined;
   all(...values: SQLParameters): SQLRow[];
-  /** Fetches all rows at the first step, so that a failover cannot interrupt the loop. */
+  /** Reads ahead of the loop, as docs/reference/driver-differences.md describes. */
   iterate(...values: SQLParameters): IterableIterator<SQLRow>;
   columns(): StatementColumnMetadata[];
   setReadBigInts(isOn: boolean): void;
@@ -83,7 +85,10 @@ export interface DatabaseSync extends Disposable {
   open(): void;
   close(): void;
   exec(sql: string): void;
-  prepare(sql: string, options?: StatementOptions): StatementSync;
+  prepare(
+    sql: string,
+    options?: StatementOptions & { readonly persistent?: boolean | undefined },
+  ): StatementSync;
   createTagStore(capacity?: number): SQLTagStore;
   /** Returns the path that the program gave, where no file is written; null for a database in memory. */
   location(name?: string): string | null;
