@@ -3,8 +3,8 @@ import { copyOfBytes, isBytes, type Value } from '../../common/base/index.ts';
 import type { RowBatch } from '../protocol.ts';
 
 /**
- * How much of a result may stay encoded. The rest is decoded into the heap, whose limit ends this thread with an error for
- * the caller. Without that, an endless query would have the whole process killed.
+ * How much of a result may stay encoded. Small values take many times as much once they are decoded, so the rest is decoded
+ * here, where the heap's limit ends only this thread, with an error for the caller. On the caller's, it would end the process.
  */
 export const ENCODED_BYTES_MAX = 64 * 2 ** 20;
 

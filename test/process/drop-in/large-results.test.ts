@@ -44,11 +44,12 @@ const COUNT_BATCHES = `
     return received;
   };`;
 
-async function succeedsAlone(directory: string, code: string): Promise<void> {
+async function succeedsAlone(directory: string, code: string, flags: string[] = []): Promise<void> {
   const address = `127.0.0.1:${await freePort()}`;
   const env = { QUORATE_DIR: directory, QUORATE_ADDRESS: address, QUORATE_PEERS: address };
   const node = [
     process.execPath,
+    ...flags,
     '--import',
     `data:text/javascript,${encodeURIComponent(COUNT_BATCHES)}`,
   ];
@@ -92,6 +93,27 @@ test('the rows beyond the limit for undecoded batches follow in their order', PA
       SELECT i, zeroblob(100000) FROM c LIMIT \${count}\`).raw().all();
     deepStrictEqual(rows.map(([i, blob]) => [i, blob.length]), Array.from({ length: count }, (_, at) => [at + 1, 100000]));
     ok(batches > 0, 'no batch was left undecoded');`,
+  ),
+);
+
+test("a result of blobs beyond the heap's limit is refused, and iterate() reads it", PATIENT, () =>
+  succeedsAlone(
+    'blobs',
+    `import { getHeapStatistics } from 'node:v8';
+    const limit = Math.floor(getHeapStatistics().heap_size_limit / 1e6);
+    // The query has an end, so that a failure of this test cannot take all memory.
+    const blobs = (count) => \`WITH RECURSIVE c (i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c LIMIT \${count})
+      SELECT i, zeroblob(1000000) AS image FROM c\`;
+    const tooMany = blobs(2 * limit);
+    const refusal = { code: 'SQLITE_TOOBIG', message: /iterate/ };
+    const db = new Database('blobs.db', options).exec('CREATE TABLE t (x)');
+    throws(() => db.prepare(tooMany).all(), refusal);
+    throws(() => db.exec(tooMany), refusal);
+    const reader = new Database('blobs.db', { ...options, readonly: true });
+    throws(reader.transaction(() => reader.prepare(tooMany).all()), refusal);
+    equal(reader.prepare(blobs(limit - 1)).all().length, limit - 1);
+    read(db.prepare(tooMany).iterate(), 1, limit + 10);`,
+    ['--max-old-space-size=64', '--max-semi-space-size=4'],
   ),
 );
 
