@@ -86,11 +86,19 @@ export class OldRows {
 
   #refusal(table: string): QuorateError {
     const data = table === VERSION ? `its ${USER_VERSION}` : `the rows of "${table}"`;
-    return new QuorateError(
-      'SQLITE_CANTOPEN',
-      `${this.#file.path} was deleted, but it was only the placeholder of the Quorate database "${this.#database}", which still has ${data}. To start empty, drop the tables, or use the command quorate delete. To keep the data, ${naming(this.#file, this.#database)}. To keep a scratch file local, leave it out of QUORATE_FILES`,
-    );
+    return new QuorateError('SQLITE_CANTOPEN', oldDataRemains(this.#file, this.#database, data));
   }
+}
+
+/** Says that the database of a deleted file still has `data`, and what to do. */
+export function oldDataRemains(file: ReplicatedFile, database: string, data: string): string {
+  const { development } = file.settings;
+  // The command needs a running node, but the development node ends with the program that was refused.
+  const deleting =
+    development === undefined
+      ? 'use the command quorate delete'
+      : `delete ${development.dir}, which has ALL development databases of this project`;
+  return `${file.path} was deleted, but it was only the placeholder of the Quorate database "${database}", which still has ${data}. To start empty, drop the tables, or ${deleting}. To keep the data, ${naming(file, database)}. To keep a scratch file local, leave it out of QUORATE_FILES`;
 }
 
 /** Returns those of the tables that still have old rows after a statement. */

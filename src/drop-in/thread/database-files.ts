@@ -11,6 +11,7 @@ import {
   wasOverwritten,
 } from '../../common/platform/index.ts';
 import { nameOfFile, naming } from '../file-selection.ts';
+import { oldDataRemains } from '../guards/index.ts';
 import type { ReplicatedFile } from '../protocol.ts';
 import { locationOf } from '../settings.ts';
 import { report } from '../standard-error.ts';
@@ -41,6 +42,8 @@ export class DatabaseFiles {
     const known = this.#opened.get(path)?.name;
     // Another database's placeholder may have replaced the file since it was last opened.
     const isKnown = known !== undefined && known === (placeholderOf(path)?.database ?? known);
+    // This comes first, since finding the database may record the file.
+    const wasDeleted = file.wasDeleted || (await wasRemovedInDevelopment(file, content, records));
     const name = isKnown ? known : await databaseOf(file, content, records);
     if (name === file.settings.filesDatabase) {
       throw cannotOpen(
@@ -56,18 +59,21 @@ export class DatabaseFiles {
     const keepsData = file.namedBy === 'setting' && !isKnown;
     const findsData =
       content !== 'placeholder' &&
-      (file.wasDeleted || (!keepsData && !isKnown)) &&
+      (wasDeleted || (!keepsData && !isKnown)) &&
       (await records.hasObjects(name)) &&
       // Another process may have opened the file for the first time meanwhile.
       !isPlaceholder(path);
     if (file.namedBy !== 'setting') warnIfCopied(file);
     let deletion: string | undefined;
-    if (findsData && file.wasDeleted) deletion = await records.beginDeletion(name);
+    if (findsData && wasDeleted) deletion = await records.beginDeletion(name);
     else if (keepsData) await records.forgetDeletion(name);
     else if (isKnown && content === 'placeholder') deletion = placeholderOf(path)?.deletion;
     else deletion = await earlierDeletion(path, name, records);
-    if (deletion !== undefined && file.mustExist && content === 'missing') throw cannotOpen();
-    if (!file.mustExist || content === 'placeholder' || deletion !== undefined)
+    const isDevelopment = file.settings.development !== undefined;
+    if (deletion !== undefined && file.mustExist && content === 'missing')
+      throw cannotOpen(isDevelopment ? oldDataRemains(file, name, 'its data') : undefined);
+    // In development, a file without its placeholder would pass for a removed one at the next start.
+    if (!file.mustExist || content === 'placeholder' || deletion !== undefined || isDevelopment)
       leavePlaceholder(path, name, deletion);
     if (other === undefined) {
       this.#opened.set(path, { name, file });
@@ -75,6 +81,9 @@ export class DatabaseFiles {
       const where = locationOf(file.settings);
       const note = findsData ? '. The file is new, but that database already has tables' : '';
       report('info', `${file.path} is the database "${name}" of the cluster at ${where}${note}`);
+      // The program may fail on creating a table, before it uses any old row.
+      if (isDevelopment && findsData && deletion !== undefined)
+        report('warn', oldDataRemains(file, name, 'its tables'));
     }
     return name;
   }
@@ -102,6 +111,20 @@ export class DatabaseFiles {
     if (record === undefined ? wanted === source : !record.isOwn) return;
     if (await records.hasObjects(record?.name ?? wanted)) throw notABackupFile(file.realPath);
   }
+}
+
+/**
+ * Whether the placeholder has been removed or emptied since the development node recorded its file. That node's data lies in
+ * the project's folder, so a missing file cannot mean a new host or a deployment, as it does for a cluster.
+ */
+async function wasRemovedInDevelopment(
+  file: ReplicatedFile,
+  content: ReturnType<typeof contentOf>,
+  records: FileRecords,
+): Promise<boolean> {
+  if (file.settings.development === undefined || file.namedBy === 'setting') return false;
+  if (content !== 'missing' && content !== 'empty') return false;
+  return (await records.find(file.name))?.isOwn === 1;
 }
 
 /** Returns the id of a deletion whose old rows may remain. The cluster's record counts, since other hosts change it too. */

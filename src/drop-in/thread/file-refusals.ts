@@ -44,8 +44,11 @@ export function unclearDatabase(file: ReplicatedFile, name: string): QuorateErro
 }
 
 export function notImported(file: ReplicatedFile, name: string, hasObjects: boolean): QuorateError {
+  // In development, a file that is only moved away would pass for a deleted one.
+  const needsName = file.settings.development !== undefined && file.namedBy !== 'setting';
+  const keeping = needsName ? `, and for the next start ${naming(file, name)}` : '';
   const choice = hasObjects
-    ? `and so does the Quorate database "${name}". To keep the cluster's data, move the file away. To REPLACE it by the file's data`
+    ? `and so does the Quorate database "${name}". To keep the cluster's data, move the file away${keeping}. To REPLACE it by the file's data`
     : `but the Quorate database "${name}" is empty. To start without that data, move the file away. To keep the file local, leave it out of QUORATE_FILES. To import it`;
   const how =
     file.settings.token === undefined

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import process from 'node:process';
 import { expect, test } from 'vitest';
@@ -31,6 +31,9 @@ const steps = {
     await shop.execute("INSERT INTO item (name) VALUES ('lamp')");
     console.log((await shop.query('SELECT * FROM item')).length);
   },
+  remove: () => execFileSync(process.execPath, ['-e', 'fs.rmSync(process.argv[1])', FILE]),
+  drop: () => new Database(FILE).exec('DROP TABLE entry'),
+  view: () => console.log(new Database('shop', { readonly: true }).prepare('SELECT * FROM item').all().length),
   child: () => execFileSync(process.execPath, [...process.execArgv, process.argv[1], 'library'], { cwd: 'migrations', stdio: 'inherit' }),
   dotenv: () => void Object.assign(process.env, JSON.parse(process.env.LATE)),
   write() {
@@ -99,7 +102,7 @@ test('variables that a .env file sets later still count in development', async (
   expect(existsSync(shop.path('quorate-data'))).toBe(false);
 });
 
-test('in development, the printed command imports a file with data', async () => {
+test('in development, a file with data is imported or moved away as the message says', async () => {
   const source = project();
   const server = start(source, DEVELOPMENT, 'library stay');
   await expect.poll(() => server.stdout, { timeout: 60_000 }).toBe('1\n');
@@ -109,6 +112,46 @@ test('in development, the printed command imports a file with data', async () =>
   const [command = stderr] = /cd .* restore .*/.exec(stderr) ?? [];
   expect(await new Program(['sh', '-c', command]).finish()).toMatchObject({ code: 0 });
   expect(await counts(shop, DEVELOPMENT, 'library')).toBe('2');
+
+  renameSync(shop.path('cache.db.imported'), shop.path('cache.db'));
+  const both = await start(shop, DEVELOPMENT, 'library').finish();
+  const [, QUORATE_FILES] = /move the file away, .*? QUORATE_FILES='(.*?)'/.exec(both.stderr) ?? [];
+  rmSync(shop.path('cache.db'));
+  expect(await counts(shop, { ...DEVELOPMENT, QUORATE_FILES }, 'library')).toBe('3');
+});
+
+async function refusal(shop: Shop, steps: string): Promise<string> {
+  const { code, stderr } = await start(shop, DEVELOPMENT, steps).finish();
+  expect(code, stderr).toBe(1);
+  const [message = stderr] = /SqliteError: .*/.exec(stderr) ?? [];
+  expect(message).toContain('was deleted, but');
+  return message;
+}
+
+test('in development, the rows of a removed file are refused, and each remedy works', async () => {
+  const shop = project();
+  expect(await counts(shop, DEVELOPMENT, 'library remove')).toBe('1');
+  const message = await refusal(shop, 'library');
+  const [, QUORATE_FILES] = /QUORATE_FILES='(.*?)'/.exec(message) ?? [];
+  expect(await counts(shop, { ...DEVELOPMENT, QUORATE_FILES }, 'library')).toBe('2');
+  // This process has opened the file before another one removes it.
+  await refusal(shop, 'library remove library');
+  expect(await counts(shop, DEVELOPMENT, 'drop library library')).toBe('1 2');
+
+  writeFileSync(shop.path('cache.db'), '');
+  const [, directory] = /or delete (.*?), which/.exec(await refusal(shop, 'library')) ?? [];
+  rmSync(directory, { recursive: true });
+  expect(await counts(shop, DEVELOPMENT, 'library')).toBe('1');
+});
+
+test('in development, a file that has never existed or has moved with its project is not taken for removed', async () => {
+  const shop = project();
+  expect(await counts(shop, DEVELOPMENT, 'own view library')).toBe('1 1 1');
+  const moved = new Shop();
+  rmSync(moved.directory, { recursive: true });
+  renameSync(shop.directory, moved.directory);
+  expect(await counts(moved, DEVELOPMENT, 'view library remove')).toBe('1 2');
+  await refusal(moved, 'library');
 });
 
 test('in development, statements fail once the directory is deleted', async () => {
