@@ -1,4 +1,4 @@
-/** Replaces a function of Node, if this version has it. `original` keeps the caller's `this`. */
+/** Replaces a function of Node, unless the runtime lacks it, as Bun and Deno may. `original` keeps the caller's `this`. */
 export function wrap<Args extends unknown[], Result = unknown>(
   owner: object,
   method: string,
