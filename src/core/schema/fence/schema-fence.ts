@@ -210,7 +210,7 @@ function undeclared(sql: InternalSql): SchemaAccess {
   if (policy === undefined || policy === 'allow') return ALLOWED;
   const refused = failure(
     'SCHEMA_UNDECLARED',
-    `this database requires clients to declare their migrations (its policy for other clients is '${policy}'): open it with the "schema" option, or change the policy with quorate migrate undeclared-policy allow|read-only|refuse`,
+    `this database requires clients to declare their migrations (its policy for other clients is '${policy}'): open it with the "schema" option, or change the policy with quorate migrate policy undeclared allow`,
   );
   return { read: policy === 'refuse' ? refused : undefined, write: refused };
 }
@@ -224,7 +224,7 @@ function definitionsRefused(sql: InternalSql): RequestFailure | undefined {
   if (new SchemaStore(sql, '').control('ddl') !== 'migrations-only') return undefined;
   return failure(
     'DDL_REFUSED',
-    "only migrations may change the schema of this database (policy 'migrations-only'): put the statement in a migration, or change the policy with quorate migrate ddl-policy allow",
+    "only migrations may change the schema of this database (policy 'migrations-only'): put the statement in a migration, or change the policy with quorate migrate policy ddl allow",
   );
 }
 

@@ -1,0 +1,34 @@
+// The commands that messages advise exist, and do what the message promises.
+import process from 'node:process';
+import { fileURLToPath } from 'node:url';
+import { expect, test } from 'vitest';
+import { connect, defineMigrations, sqlMigration, startNode } from '../../../dist/index.js';
+import { runCommand } from '../../support/processes/processes.ts';
+import { quorateInProcess } from '../../support/processes/program.ts';
+
+test('the parser knows every command and flag in a message of the sources', async () => {
+  const script = new URL('../../../scripts/check/suggested-commands.js', import.meta.url);
+  const result = await runCommand([process.execPath, fileURLToPath(script)]);
+  expect(result).toEqual({ code: 0, output: expect.stringContaining('commands: ok') });
+});
+
+test.each([
+  ['DDL_REFUSED', 'ddl migrations-only', 'create table note (id)'],
+  ['SCHEMA_UNDECLARED', 'undeclared read-only', 'insert into item values (1)'],
+])('the command that %s advises lifts the policy', async (code, policy, sql) => {
+  await using node = await startNode({ temporary: true });
+  const entries = [sqlMigration('0001_item', 'create table item (id)')];
+  await node
+    .database('app', { schema: { migrations: defineMigrations({ entries }) } })
+    .schema?.ready();
+  const run = async (command: string): Promise<void> => {
+    const args = [...command.split(' '), '-s', node.address, '-d', 'app'];
+    expect(await quorateInProcess(args)).toMatchObject({ code: 0 });
+  };
+  await run(`migrate policy ${policy}`);
+  await using tool = connect({ servers: [node.address], database: 'app' });
+  const refusal = await tool.execute(sql).catch((error: unknown) => error);
+  expect(refusal).toMatchObject({ code });
+  await run(String(refusal).split('with quorate ')[1]);
+  await tool.execute(sql);
+});
