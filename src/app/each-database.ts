@@ -1,3 +1,4 @@
+import { checkCallOptions } from '../client/index.ts';
 import type { Cluster, Database } from '../client/public.ts';
 import { checkOption, isError, type OptionRule } from '../common/base/index.ts';
 import { inParallel } from '../common/platform/index.ts';
@@ -49,6 +50,8 @@ export async function forEachDatabase<T>(
   const { databases = '*', parallel = PARALLEL, signal, progress, ...rest } = options;
   checkOption('parallel', parallel, PARALLEL_RULE);
   const { servers, tls, token, log, ...defaults } = rest;
+  // A misspelt option must not go unnoticed if no database matches.
+  checkCallOptions(defaults);
   const client = openClient({ servers, tls, token, log });
   const done = new Map<string, T>();
   const failed = new Map<string, Error>();

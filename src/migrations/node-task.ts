@@ -1,4 +1,5 @@
 import type { Database } from '../client/public.ts';
+import { refuseUnknownOptions } from '../common/base/index.ts';
 import type { TaskScope } from '../common/migration-rules/public.ts';
 import { checkedEntry } from './check-definition.ts';
 
@@ -28,5 +29,6 @@ export interface NodeTask {
  * @example nodeTask('0017_cache', { once: 'node', run: async ({ signal }) => { await rebuildCache(signal); } })
  */
 export function nodeTask(name: string, options: Pick<NodeTask, 'once' | 'run'>): NodeTask {
+  refuseUnknownOptions('nodeTask()', options, ['once', 'run']);
   return checkedEntry({ step: 'task', name, once: options?.once ?? 'node', run: options?.run });
 }

@@ -1,3 +1,4 @@
+import { refuseUnknownOptions } from '../../common/base/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
 import { dryRunFromScratch } from '../../core/machine/index.ts';
 import { withEngine } from '../../host/index.ts';
@@ -28,9 +29,10 @@ export function checkWithoutCluster(
  */
 export function lintMigrations(
   migrations: Migrations,
-  { only }: { readonly only?: ReadonlySet<string> | undefined } = {},
+  options: { readonly only?: ReadonlySet<string> | undefined } = {},
 ): LintFinding[] {
+  refuseUnknownOptions('lintMigrations()', options, ['only']);
   const request = dryRunRequest(migrations, 'without rows', { passesFunctions: true });
   const [tried] = withEngine((engine) => dryRunFromScratch(engine, systemClock, [request]));
-  return lintFromScratch(migrations, tried, only);
+  return lintFromScratch(migrations, tried, options.only);
 }

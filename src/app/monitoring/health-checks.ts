@@ -1,4 +1,4 @@
-import { QuorateError } from '../../common/base/index.ts';
+import { QuorateError, refuseUnknownOptions } from '../../common/base/index.ts';
 import type { Readiness } from '../../common/base/public.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import { systemClock } from '../../common/platform/index.ts';
@@ -52,8 +52,10 @@ export type HealthChecks = ((request: Request) => Promise<Response>) & {
  */
 export function healthChecks(
   source: { readiness(): Promise<Readiness> },
-  { tokens = [] }: HealthChecksOptions = {},
+  options: HealthChecksOptions = {},
 ): HealthChecks {
+  refuseUnknownOptions('healthChecks()', options, ['tokens']);
+  const { tokens = [] } = options;
   if (!isChecked(source)) {
     throw new QuorateError(
       'INVALID_ARGUMENT',

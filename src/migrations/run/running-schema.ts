@@ -5,7 +5,7 @@ import {
   type SchemaPlan,
   schemaAccess,
 } from '../../client/index.ts';
-import { overallReadiness, QuorateError } from '../../common/base/index.ts';
+import { overallReadiness, QuorateError, refuseUnknownOptions } from '../../common/base/index.ts';
 import type { ControlAction } from '../../common/migration-rules/index.ts';
 import type { Migrations } from '../define.ts';
 import { backfillRemaining } from '../inspect/backfill-remaining.ts';
@@ -25,6 +25,9 @@ export interface RunningSchema extends Schema {
   readonly refusal: QuorateError | undefined;
 }
 
+const GOAL_OPTIONS = ['to', 'namespace', 'signal'];
+const DECISION_OPTIONS = ['namespace', 'reason'];
+
 export function runningSchema(
   { client, migrations, database, observer, participant, closing }: Instance,
   coordinator: Coordinator,
@@ -37,6 +40,7 @@ export function runningSchema(
     value: string,
     decision: SchemaDecision = {},
   ): Promise<void> {
+    refuseUnknownOptions(`schema.${action}()`, decision, DECISION_OPTIONS);
     const only = migrations.length === 1 ? migrations[0]?.namespace : undefined;
     const namespace = decision.namespace ?? only;
     if (namespace === undefined) {
@@ -70,12 +74,9 @@ export function runningSchema(
     get reports() {
       return coordinator.reports;
     },
-    ready: ({ signal } = {}) => coordinator.ready(signal),
     poke: () => coordinator.poke(),
-    watch: ({ signal } = {}) => hub.watch(signal),
     status: () => schemaStatus(observer),
     verify: () => verifySchema(observer, { migrations }),
-    wait: (goal = {}) => reached(coordinator, migrations, goal),
     hold: (decision) => decide('hold', '', decision),
     release: (decision) => decide('release', '', decision),
     exclude: (id, decision) => decide('exclude', id, decision),
@@ -84,6 +85,21 @@ export function runningSchema(
     repair: (migration, decision) => decide('repair', migration, decision),
     close,
     [Symbol.asyncDispose]: close,
+
+    async ready(options = {}) {
+      refuseUnknownOptions('schema.ready()', options, ['signal']);
+      await coordinator.ready(options.signal);
+    },
+
+    watch(options = {}) {
+      refuseUnknownOptions('schema.watch()', options, ['signal']);
+      return hub.watch(options.signal);
+    },
+
+    async wait(goal = {}) {
+      refuseUnknownOptions('schema.wait()', goal, GOAL_OPTIONS);
+      await reached(coordinator, migrations, goal);
+    },
 
     async plan() {
       // The migration state is unknown until the background loop has asked the leader once, so wait for that.
@@ -103,13 +119,16 @@ export function runningSchema(
     },
 
     async up(goal = {}) {
+      refuseUnknownOptions('schema.up()', goal, GOAL_OPTIONS);
       for (const each of listsWith(migrations, goal)) {
         coordinator.allow(each.namespace, allowedNames(each, { to: goal.to, phase: 'all' }));
       }
       await reached(coordinator, migrations, goal);
     },
 
-    async baseline(migration, { namespace, reason } = {}) {
+    async baseline(migration, decision = {}) {
+      refuseUnknownOptions('schema.baseline()', decision, DECISION_OPTIONS);
+      const { namespace, reason } = decision;
       const [list] = listsWith(migrations, { to: migration, namespace });
       const decided = { by: participant.id, reason: reason ?? 'by the program' };
       await client.baseline(list, migration, decided);
