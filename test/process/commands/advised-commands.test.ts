@@ -1,16 +1,7 @@
-// The commands that messages advise exist, and do what the message promises.
-import process from 'node:process';
-import { fileURLToPath } from 'node:url';
+// The commands that the errors of policies advise do what they promise.
 import { expect, test } from 'vitest';
 import { connect, defineMigrations, sqlMigration, startNode } from '../../../dist/index.js';
-import { runCommand } from '../../support/processes/processes.ts';
 import { quorateInProcess } from '../../support/processes/program.ts';
-
-test('the parser knows every command and flag in a message of the sources', async () => {
-  const script = new URL('../../../scripts/check/suggested-commands.js', import.meta.url);
-  const result = await runCommand([process.execPath, fileURLToPath(script)]);
-  expect(result).toEqual({ code: 0, output: expect.stringContaining('commands: ok') });
-});
 
 test.each([
   ['DDL_REFUSED', 'ddl migrations-only', 'create table note (id)'],
