@@ -18,6 +18,7 @@ import {
   decodeExtensionResponse,
   ExtensionRowsReader,
   encodeClientRequest,
+  HELLO,
 } from '../common/wire/index.ts';
 import { connect } from './connect.ts';
 import type { QuorateNode } from './options.ts';
@@ -96,7 +97,7 @@ async function dial({ address }: QuorateNode, options = ANONYMOUS): Promise<RawC
   return client;
 }
 
-const hello = (token?: string): Uint8Array => encodeRequest({ type: 'hello', version: 1, token });
+const hello = (token?: string): Uint8Array => encodeRequest({ ...HELLO, token });
 
 /** Returns the type of an answer, or the code of a failure. */
 function outcomeOf(message: RawMessage | undefined): string {
@@ -162,7 +163,7 @@ async function clusterState(): Promise<unknown> {
     weights.push((await client.next())?.hex);
   }
   const admin = await dial(leader(), CERTIFIED);
-  await ask(admin, { type: 'hello', version: 1 });
+  await ask(admin, HELLO);
   const { heard } = JSON.parse(String((await ask(admin, schemaRequest('shop', 'presence'))).value));
   const data = digests.map(({ sha256 }) => sha256);
   return { term, members, databases, data, weights, longQueues, failingJobs, heard };

@@ -63,7 +63,7 @@ export class FakeServer {
   leader: { readonly id: bigint; readonly address: string } = { id: 0n, address: '' };
   /** The term that it tells with its leader; 0 = unknown. */
   term = 0;
-  /** Sent in Hello; undefined = as a release before 0.8.0. */
+  /** Sent in Hello; undefined = as a release before 0.9.0. */
   release: number | undefined = RELEASE;
   members: readonly string[] = [];
   /** Answers everything but Hello, Status, Credit and streams. */

@@ -1,45 +1,37 @@
 // Nodes that are more than one release apart do not form a cluster. Both remedies that the refusal names are followed here.
-import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, test } from 'vitest';
-import { SEARCH_WORDS } from '../../src/common/wire/index.ts';
 import { connect } from '../../src/index.ts';
 import { caughtUp, lead, votersAmong } from '../support/processes/members.ts';
 import { eventually, freePort, NodeProcess, quorate } from '../support/processes/processes.ts';
 import { directoryForFile, directoryForTest } from '../support/temporary-directory.ts';
-import { buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
+import {
+  type BuiltRelease,
+  buildRelease,
+  PREVIOUS_RELEASE,
+  UNSUPPORTED_RELEASE,
+} from './earlier-releases.ts';
 
 const root = directoryForFile('release-window');
 const PREVIOUS = join(root, 'previous/bin/quorate.js');
 const TOO_OLD = join(root, 'too-old/bin/quorate.js');
 const CURRENT = undefined;
 const REFUSAL =
-  /runs Quorate 0\.7\.0 or older.* Go through 0\.8\.0.* restart all members together/s;
+  /runs Quorate 0\.8\.0 or older.* Go through 0\.9\.0.* restart all members together/s;
 const SLOW = { timeout: 120_000, interval: 250 };
 const running = new Set<NodeProcess>();
+let tooOld: BuiltRelease;
 
 beforeAll(async () => {
   await buildRelease(PREVIOUS_RELEASE, join(root, 'previous'));
-  await buildRelease(PREVIOUS_RELEASE, join(root, 'too-old'));
-  removeLastAbility(join(root, 'too-old/dist/app'));
+  tooOld = await buildRelease(UNSUPPORTED_RELEASE, join(root, 'too-old'));
 }, 600_000);
 
 afterEach(async () => {
   await Promise.all([...running].map((node) => node.stop('SIGKILL')));
   running.clear();
 });
-
-/** Makes the build of 0.8.0 introduce itself as 0.7.0 does. */
-function removeLastAbility(bundles: string): void {
-  const abilities = /const ABILITIES = \d+n/;
-  const paths = readdirSync(bundles)
-    .filter((name) => /\.c?js$/.test(name))
-    .map((name) => join(bundles, name))
-    .filter((path) => abilities.test(readFileSync(path, 'utf8')));
-  expect(paths).not.toEqual([]);
-  for (const path of paths)
-    writeFileSync(path, readFileSync(path, 'utf8').replace(abilities, `$& & ~${SEARCH_WORDS}n`));
-}
 
 /** The places of up to four nodes. The first bootstraps the cluster, and the others join it. */
 class Hosts {
@@ -158,6 +150,13 @@ test('all members can be restarted together, and a stray older one then only cou
 
   await hosts.restart(3, TOO_OLD, '--replica');
   await expect.poll(() => hosts.nodes[3].output, SLOW).toContain('runs an older release');
+  await using oldClient = tooOld.library.connect({
+    servers: hosts.servers.slice(0, 3),
+    database: 'app',
+  });
+  await expect(oldClient.execute('delete from note')).rejects.toThrow(
+    'the client runs Quorate 0.8.0 or older',
+  );
   await hosts.expectWrite(5);
 }, 600_000);
 

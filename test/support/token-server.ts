@@ -9,6 +9,7 @@ import { sha256 } from '../../src/common/platform/index.ts';
 import {
   decodeClientResponse,
   decodeExtensionResponse,
+  HELLO,
   isExtensionRequest,
   MessageReader,
 } from '../../src/common/wire/index.ts';
@@ -126,7 +127,7 @@ export class TokenServer implements TokenSource {
   async signIn(token: string): Promise<[PlayedConnection, string]> {
     const connection = this.accept();
     connection.receive(HELLO_WORD);
-    connection.receive(encodeRequest({ type: 'hello', version: 1, token }));
+    connection.receive(encodeRequest({ ...HELLO, token }));
     await settle();
     return [connection, connection.answers()[0]];
   }

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import {
-  EXTENSION_VERSION,
   encodeExtensionRequest,
   encodeRaftConnect,
   HANDSHAKE,
+  HELLO,
 } from '../../common/wire/index.ts';
 import { introduction } from '../../core/node/index.ts';
 import { checkedOptions } from '../option-checks/check-options.ts';
@@ -32,7 +32,7 @@ test('only a node of a test on a loopback address does not listen first', () => 
 });
 
 test('Quorate and C dqlite nodes introduce themselves, and clients do not', () => {
-  const hello = encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION });
+  const hello = encodeExtensionRequest(HELLO);
   const who = encodeExtensionRequest({ type: 'who', request: 1, ...introduction(other) });
   expect(callerIn(Buffer.concat([HANDSHAKE, hello, who]))).toBe(other);
   expect(callerIn(encodeRaftConnect(2n, other))).toBe(other);

@@ -7,7 +7,7 @@ export type KeepSetting = NonNullable<BackupSchedule['keep']>;
 /**
  * Returns the settings of `keep` by which these members differ from `own` (AGREED). `recorded` has them by node id, so a
  * member counts while it is down, which is when another takes its backups over. A member that answers counts by what it
- * says, since a spare, a member of 0.8.0 and one that makes no backups any more do not update their records. `statusOf`
+ * says, since a spare and a member that makes no backups any more do not update their records. `statusOf`
  * gives undefined for no answer.
  */
 export async function differingKeeps(

@@ -5,7 +5,7 @@ import { RELEASE } from '../../common/wire/index.ts';
 const INSERT = 'insert into t values (1)';
 
 test.each([
-  [undefined, '0.7.0 or older'],
+  [undefined, '0.8.0 or older'],
   [RELEASE + 2, `0.${RELEASE + 2}.0`],
 ])('a client refuses nodes whose release is %s', async (release, named) => {
   const cluster = new FakeCluster();

@@ -2,9 +2,7 @@ import { QuorateError } from '../../common/base/index.ts';
 import {
   type ExtensionResponse,
   isSupportedRelease,
-  RELEASE_BEFORE_UNANNOUNCED,
   releaseMismatch,
-  TAKES_CONFIRMED_READS,
   UNANNOUNCED_RELEASE,
 } from '../../common/wire/index.ts';
 
@@ -13,9 +11,7 @@ export function releaseRefusal(
   address: string,
   hello: Extract<ExtensionResponse, { readonly type: 'hello' }>,
 ): QuorateError | undefined {
-  const hasLastFeature = ((hello.features ?? 0) & TAKES_CONFIRMED_READS) !== 0;
-  const release =
-    hello.release ?? (hasLastFeature ? UNANNOUNCED_RELEASE : RELEASE_BEFORE_UNANNOUNCED);
+  const release = hello.release ?? UNANNOUNCED_RELEASE;
   if (isSupportedRelease(release)) return undefined;
   const text = `${releaseMismatch(`the node at ${address}`, release)}. Use a client of that node's release, or upgrade the older one`;
   return new QuorateError('RELEASE_UNSUPPORTED', text);

@@ -136,8 +136,6 @@ export interface CommonNodeStatus extends ProgramReport {
   readonly noLeaseReason?: string | undefined;
   /** @internal While a member lacks the text keys: up to ten tables and views that use them. */
   readonly textKeyTables?: readonly TextKeyTable[] | undefined;
-  /** @internal Always true: the node has `quorate_search_words`. */
-  readonly hasSearchWords?: boolean | undefined;
   /** Set on a node with the option `replica`. */
   readonly replica?: ReplicaReport | undefined;
   /** On the leader: the nodes with the option `replica` to which it sends the log; undefined = none. */

@@ -105,7 +105,7 @@ export interface ParticipantStatus {
   readonly sinceMs: number;
   /** HOST:PORT of a node, if the members of the cluster are known. */
   readonly address?: string | undefined;
-  /** Its process and host, such as 'process 4711 on web-2'. Missing if it or the leader ran 0.8.0 when it started. */
+  /** Its process and host, such as 'process 4711 on web-2'. Missing if the instance has not told it. */
   readonly process?: string | undefined;
   /** Time since the leader's last contact with the participant, in ms. Missing if unknown, as after an election. */
   readonly silentMs?: number | undefined;

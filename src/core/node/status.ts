@@ -51,8 +51,6 @@ export function nodeStatus(
     replicas: parts.subscribers.report(),
     memberAbilities: parts.otherMembers.abilities,
     textKeyTables: parts.otherMembers.textKeyTables,
-    // Without it, the health check of 0.8.0 takes this node for an older one.
-    hasSearchWords: true,
     blockers: parts.router.context.activity.blockers(),
     longQueues: parts.router.context.activity.longQueues(),
     failingJobs: raft.role === 'leader' ? parts.failingJobs.list() : undefined,

@@ -8,6 +8,7 @@ import {
   decodeExtensionResponse,
   type ExtensionResponse,
   encodeClientRequest,
+  HELLO,
   RowSetReader,
 } from '../../common/wire/index.ts';
 
@@ -182,7 +183,7 @@ describe('extension on a real node', () => {
       return decodeExtensionResponse(message.type, message.body);
     };
     const ask = (request: SentRequest): void => raw.send(encodeRequest(request));
-    ask({ type: 'hello', version: 1 });
+    ask(HELLO);
     expect((await next()).type).toBe('hello');
     expect(await next()).toEqual({ type: 'leader', term: 2, id: 1n, address: '127.0.0.1:9711' });
     return { ask, next, send: (bytes) => raw.send(bytes) };

@@ -19,6 +19,7 @@ import {
   EXTENSION_RESPONSE,
   encodeClientRequest,
   encodeExtensionRequest,
+  HELLO,
   RowSetWriter,
 } from '../../common/wire/index.ts';
 import { Server, type ServerOptions } from './server.ts';
@@ -236,7 +237,7 @@ describe('limits', () => {
     for (let i = 0; i < 400; i++) silent.push(await connect());
     const member = await connect();
     member.send(HELLO_WORD);
-    member.send(encodeExtensionRequest({ type: 'hello', version: 1 }));
+    member.send(encodeExtensionRequest(HELLO));
     member.send(encodeExtensionRequest({ type: 'status', request: 1 }));
     expect((await member.next())?.type).toBe(EXTENSION_RESPONSE.hello);
     expect((await member.next())?.type).toBe(EXTENSION_RESPONSE.leader);

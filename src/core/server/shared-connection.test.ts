@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { SessionHarness, settle } from '../../../test/support/session-harness.ts';
+import { HELLO } from '../../common/wire/index.ts';
 
 /* Both protocols on one connection: a Dump is sent in parts, and no other answer may come between them. */
 
@@ -17,7 +18,7 @@ test('a message of the extension during a Dump ends the connection', async () =>
   at.buffered = 10 * 1024 * 1024;
   at.send({ type: 'dump', name: 'a' });
   at.drain();
-  at.ask({ type: 'hello', version: 1 });
+  at.ask(HELLO);
   expect(at.ended).toMatch(/during a Dump/);
 });
 
@@ -26,6 +27,6 @@ test('after a Dump the extension may be used', async () => {
   at.node.images.set('a', new Uint8Array(8192));
   at.send({ type: 'dump', name: 'a' });
   await settle();
-  at.ask({ type: 'hello', version: 1 });
+  at.ask(HELLO);
   expect(at.take().map(({ type }) => type)).toEqual([9, 32, 40]);
 });

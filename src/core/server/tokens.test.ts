@@ -3,7 +3,7 @@ import { run } from '../../../test/support/every-request.ts';
 import { HELLO_WORD } from '../../../test/support/session-harness.ts';
 import { PlayedConnection, TokenServer } from '../../../test/support/token-server.ts';
 import { LIMITS, type Limits } from '../../common/base/index.ts';
-import { encodeClientRequest, encodeMessageHeader } from '../../common/wire/index.ts';
+import { encodeClientRequest, encodeMessageHeader, HELLO } from '../../common/wire/index.ts';
 import { EarlyClients } from './early-clients.ts';
 import { ANONYMOUS_MAX } from './tokens/anonymous-connections.ts';
 
@@ -72,8 +72,8 @@ test('a token that cannot be checked is neither accepted nor called wrong', asyn
 test('a token in a later Hello is not ignored', () => {
   const connection = serve().accept('client', false);
   connection.receive(HELLO_WORD);
-  connection.ask({ type: 'hello', version: 1 });
-  expect(connection.ask({ type: 'hello', version: 1, token: 'a' })).toEqual(['failure 1005']);
+  connection.ask(HELLO);
+  expect(connection.ask({ ...HELLO, token: 'a' })).toEqual(['failure 1005']);
 });
 
 test.for([true, false])(

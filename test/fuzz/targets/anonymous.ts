@@ -1,4 +1,5 @@
 import { LIMITS } from '../../../src/common/base/index.ts';
+import { HELLO } from '../../../src/common/wire/index.ts';
 import { encodeRequest } from '../../support/batches.ts';
 import { everyRequest } from '../../support/every-request.ts';
 import { HELLO_WORD, settle } from '../../support/session-harness.ts';
@@ -18,9 +19,7 @@ export const anonymousTarget: Target = {
   name: 'anonymous',
   quickInputs: 200,
   corpus() {
-    const hellos = [undefined, TOKEN].map((token) =>
-      encodeRequest({ type: 'hello', version: 1, token }),
-    );
+    const hellos = [undefined, TOKEN].map((token) => encodeRequest({ ...HELLO, token }));
     return [...everyRequest('test', 2n).values(), new Uint8Array(0), hellos[1]].flatMap((request) =>
       [new Uint8Array(0), ...hellos].map((hello) => concat([HELLO_WORD, hello, request])),
     );

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
 import { EXISTING } from '../../../src/client/admin/tokens.ts';
+import { HELLO } from '../../../src/common/wire/index.ts';
 import { encodeRequest } from '../../support/batches.ts';
 import { run } from '../../support/every-request.ts';
 import { startProgram, stopAll } from '../../support/processes/program.ts';
@@ -25,7 +26,7 @@ test('a token cannot put off its revocation by keeping all readers busy, however
     const token = await tokens.add(name, { databases: 'app' });
     const client = await RawClient.connect(address);
     client.send(HELLO_WORD);
-    client.send(encodeRequest({ type: 'hello', version: 1, token }));
+    client.send(encodeRequest({ ...HELLO, token }));
     await client.next();
     await client.next();
     return client;

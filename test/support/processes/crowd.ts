@@ -2,8 +2,8 @@ import { must, type NodeId, TaskQueue } from '../../../src/common/base/index.ts'
 import { openNetwork, systemClock } from '../../../src/common/platform/index.ts';
 import {
   decodeExtensionResponse,
-  EXTENSION_VERSION,
   encodeExtensionRequest,
+  HELLO,
 } from '../../../src/common/wire/index.ts';
 import { askNode, greet } from '../../../src/core/node/peers/probe.ts';
 import { REPLICA_LIMITS } from '../../../src/core/node/replicas/limits.ts';
@@ -54,7 +54,7 @@ async function follow(
   const requests = [...leaving, ...joining].map((id, at) =>
     encodeExtensionRequest({ ...common, id, request: at + 1, leaves: at < leaving.length }),
   );
-  const hello = encodeExtensionRequest({ type: 'hello', version: EXTENSION_VERSION });
+  const hello = encodeExtensionRequest(HELLO);
   const { connection } = await askNode(target, [hello, ...requests], ({ type, body }) => {
     const response = decodeExtensionResponse(type, body);
     return response.type === 'follow' && response.request === requests.length ? true : undefined;

@@ -2,12 +2,10 @@
  * The release of this code, which nodes and clients announce in Hello: the minor number of its version. Between releases
  * it is that of the next one. Raising it moves the window of releases that this one works with.
  */
-export const RELEASE = 9;
+export const RELEASE = 10;
 
-/** A peer that announces no release counts as 0.8.0, unless it lacks something that 0.8.0 has. */
+/** Stands for a peer that announces no release. Those are 0.8.0 and all before it, which cannot be told apart. */
 export const UNANNOUNCED_RELEASE = 8;
-/** Stands for all releases before that one, since they cannot be told apart. Delete this and its checks in 0.10.0. */
-export const RELEASE_BEFORE_UNANNOUNCED = 7;
 
 /** Whether the release `own` works with a node or client of that one. Each works with the previous and the next release. */
 export function isSupportedRelease(release: number, own: number = RELEASE): boolean {
@@ -22,7 +20,7 @@ export function areVersionsApart(one: string, other: string): boolean {
 
 /** Says why the client or node `peer` is refused. A remedy should follow. */
 export function releaseMismatch(peer: string, release: number): string {
-  const runs = `${versionOf(release)}${release === RELEASE_BEFORE_UNANNOUNCED ? ' or older' : ''}`;
+  const runs = `${versionOf(release)}${release === UNANNOUNCED_RELEASE ? ' or older' : ''}`;
   return `${peer} runs Quorate ${runs}, but this release works only with ${versionOf(RELEASE - 1)} to ${versionOf(RELEASE + 1)}`;
 }
 

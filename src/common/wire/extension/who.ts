@@ -1,7 +1,6 @@
 import type { Configuration, LogIndex } from '../../base/index.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../cluster/index.ts';
 import { type Field, INDEX, TERM, U64, type Values } from '../message-table.ts';
-import { RELEASE_BEFORE_UNANNOUNCED, UNANNOUNCED_RELEASE } from './release.ts';
 import { IDENTIFIER, readBytes, STRING, writeBytes } from './value.ts';
 
 /** Capability bit: the node can read transactions that span several log entries (fsm.md §2.3). */
@@ -55,7 +54,7 @@ export const SEARCH_WORDS = 65536n;
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning. C dqlite has
- * none. A node announces even those that it no longer checks, because 0.8.0 checks them all.
+ * none. A node announces even those that no feature waits for, because a leader refuses a replica that lacks one of its own.
  */
 export const ABILITIES =
   LARGE_TRANSACTIONS |
@@ -69,11 +68,6 @@ export const ABILITIES =
   SORTED_FILL |
   TEXT_KEYS |
   SEARCH_WORDS;
-
-/** Returns the release of a node that announces none. 0.8.0 was the first with `SEARCH_WORDS`. */
-export function unannouncedRelease(abilities: bigint): number {
-  return (abilities & SEARCH_WORDS) === 0n ? RELEASE_BEFORE_UNANNOUNCED : UNANNOUNCED_RELEASE;
-}
 
 /** Identifies one start of a node. Peers remember it, to detect a restart from an outdated copy of its directory. */
 export interface StartRecord {

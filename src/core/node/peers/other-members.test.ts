@@ -15,7 +15,6 @@ import {
   encodeClientResponse,
   encodeExtensionResponse,
   RELEASE,
-  SEARCH_WORDS,
 } from '../../../common/wire/index.ts';
 import type { KnownNode } from '../../log/index.ts';
 import { type AskingNode, OtherMembers } from './other-members.ts';
@@ -258,15 +257,14 @@ describe('the abilities of the members', () => {
 
 describe.each<[string, (id: bigint) => readonly Uint8Array[]]>([
   [`0.${RELEASE + 2}.0`, (id) => [hello(id, RELEASE + 2)]],
-  ['0.7.0 or older', (id) => [unannounced(id), who(id, ABILITIES & ~SEARCH_WORDS)]],
-  ['0.7.0 or older', (id) => [unannounced(id), UNKNOWN_REQUEST]],
+  ['0.8.0 or older', (id) => [unannounced(id), who(id, ABILITIES)]],
 ])('a member that runs %s', (named, answer) => {
   it('counts as down until it has another release, and stops this node only if no majority is left', async () => {
     const world = new World(800);
     const { otherMembers } = world;
     const unsupported = new Set([2n]);
     for (const id of [2n, 3n]) {
-      const supported = [unannounced(id), who(id, ABILITIES)];
+      const supported = [hello(id, RELEASE - 1), who(id, ABILITIES)];
       await world.node(id, () => Buffer.concat(unsupported.has(id) ? answer(id) : supported));
     }
     const askAll = async (): Promise<readonly bigint[]> => {

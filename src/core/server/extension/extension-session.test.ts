@@ -6,7 +6,7 @@ import {
   type SentRun,
 } from '../../../../test/support/batches.ts';
 import { HELLO_WORD, SessionHarness, settle } from '../../../../test/support/session-harness.ts';
-import { logIndex, QuorateError } from '../../../common/base/index.ts';
+import { LIMITS, logIndex, QuorateError } from '../../../common/base/index.ts';
 import { sha256 } from '../../../common/platform/index.ts';
 import {
   ExtensionRowsWriter,
@@ -56,7 +56,7 @@ function batch(more: boolean): Uint8Array {
 describe('Hello', () => {
   test('reports the node, its limits and the leader', () => {
     const at = SessionHarness.open({ requestsInFlightPerConnection: 9 }, '');
-    at.ask({ type: 'hello', version: 1 });
+    at.ask(HELLO);
     expect(at.answers()).toEqual([
       {
         type: 'hello',
@@ -65,6 +65,11 @@ describe('Hello', () => {
         address: '127.0.0.1:9711',
         requestsInFlight: 9,
         batchesAhead: 2,
+        messageBytes: LIMITS.clientMessageBytes,
+        // A client of 0.9.0 reads bits 11 and 12.
+        features: 0b11_1101_1111_1110,
+        idleMs: LIMITS.transactionIdleMs,
+        release: RELEASE,
       },
       { type: 'leader', term: 1, id: 1n, address: '127.0.0.1:9711' },
     ]);
@@ -80,22 +85,30 @@ describe('Hello', () => {
     },
   );
 
-  test.each([RELEASE - 2, RELEASE + 2])(
-    'refuses the release %i, after telling its own',
-    (release) => {
-      const at = SessionHarness.open({}, '');
-      at.ask({ type: 'hello', version: 1, release });
-      expect(at.answers()).toMatchObject([
-        { type: 'hello', release: RELEASE },
-        {
-          type: 'failure',
-          code: 'RELEASE_UNSUPPORTED',
-          message: expect.stringContaining(`0.${release}.0`),
-        },
-      ]);
-      expect(at.ended).toBeDefined();
-    },
-  );
+  test('refuses a later release, after telling its own', () => {
+    const release = RELEASE + 2;
+    const at = SessionHarness.open({}, '');
+    at.ask({ type: 'hello', version: 1, release });
+    expect(at.answers()).toMatchObject([
+      { type: 'hello', release: RELEASE },
+      {
+        type: 'failure',
+        code: 'RELEASE_UNSUPPORTED',
+        message: expect.stringContaining(`0.${release}.0`),
+      },
+    ]);
+    expect(at.ended).toBeDefined();
+  });
+
+  test('refuses a peer that tells no release, in an answer that it can decode', () => {
+    const at = SessionHarness.open({}, '');
+    at.ask({ ...HELLO, release: undefined });
+    expect(at.answers()).toMatchObject([
+      { type: 'hello', messageBytes: undefined, release: undefined },
+      { code: 'RELEASE_UNSUPPORTED', message: expect.stringContaining('0.8.0 or older') },
+    ]);
+    expect(at.ended).toBeDefined();
+  });
 
   test('is followed by news of concurrent transactions', async () => {
     const at = SessionHarness.open({}, '');
@@ -552,7 +565,7 @@ describe('other requests', () => {
   test('both protocols work if they arrive byte by byte', () => {
     const at = SessionHarness.open({}, '');
     const bytes = [
-      ...encodeRequest({ type: 'hello', version: 1 }),
+      ...encodeRequest(HELLO),
       ...encodeRequest(run(1)),
       ...encodeClientRequest({ type: 'leader' }),
     ];

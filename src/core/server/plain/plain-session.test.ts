@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { HELLO_WORD, SessionHarness, settle } from '../../../../test/support/session-harness.ts';
 import { LIMITS, logIndex } from '../../../common/base/index.ts';
-import { encodeClientRequest, RowSetWriter } from '../../../common/wire/index.ts';
+import { encodeClientRequest, HELLO, RowSetWriter } from '../../../common/wire/index.ts';
 import { changeError } from '../../node/membership-changes.ts';
 import { PreparedStatements } from './plain-database.ts';
 
@@ -53,7 +53,7 @@ describe('what a plain request asks of the node', () => {
     expect(at.node.last.request.consistency).toBe('lease');
     const own = new SessionHarness(undefined, {}, 'lease');
     own.receive(HELLO_WORD);
-    own.ask({ type: 'hello', version: 1 });
+    own.ask(HELLO);
     own.take();
     own.ask({ type: 'describe', request: 1, database: 'test.db', sql: 'SELECT 1' });
     expect(own.node.last.request.consistency).toBe('linearizable');
