@@ -544,7 +544,7 @@ describe('other requests', () => {
       request: 1,
       index: 9,
       pages: 5,
-      sha256: hash.digest(),
+      sha256: Uint8Array.from(hash.digest()),
     });
     expect(answers).toContainEqual(
       expect.objectContaining({ request: 2, code: 'DATABASE_NOT_FOUND' }),
