@@ -85,7 +85,7 @@ what is no rate, then how each contestant was set up.
 
 Peers: PostgreSQL (Debian's postgresql), C dqlite (gcc, libdqlite-dev and libsqlite3-dev of Debian),
 better-sqlite3 and libsql (from npm, unreplicated). Rows that
-end in -go need golang-go and golang-github-canonical-go-dqlite-dev. What cannot be had or fails is left out, and every row that misses
+end in -go need Go 1.27 and golang-github-canonical-go-dqlite-dev. What cannot be had or fails is left out, and every row that misses
 it says so and why. Only --publish fails for that reason, and then leaves the manual as it is.
 
 Single operations, such as a checksum or a statement in SQLite alone: npm run bench -- micro --help

@@ -1,7 +1,6 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import process from 'node:process';
 import { expect, onTestFailed, onTestFinished, test } from 'vitest';
 import { freePort } from '../support/processes/processes.ts';
 import { Program } from '../support/processes/program.ts';
@@ -68,10 +67,6 @@ class Instance {
 }
 
 test.each(APPLICATIONS)('$name survives failovers without a restart', async (application) => {
-  expect(
-    Number.parseInt(process.versions.node, 10),
-    'the major version of Node',
-  ).toBeGreaterThanOrEqual(24);
   const root = mkdtempSync(join(tmpdir(), 'quorate-application-'));
   const { cluster, access, environment } = await startCluster(
     root,

@@ -23,7 +23,7 @@ export async function POST(request) {
 export const nextjs: Application = {
   name: 'Next.js',
   package: 'next',
-  otherPackages: ['better-sqlite3@13.2.0'],
+  otherPackages: ['better-sqlite3@13.3.0'],
   files: { 'app/items/route.js': ROUTE },
   bootstrap: [NEXT, 'build'],
   start: ['--import', 'quorate/register', NEXT, 'start', '--hostname', '127.0.0.1'],

@@ -1,6 +1,5 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { blocks } from '../../scripts/check/package/documented-samples.js';
 import { DropInProject } from '../support/processes/drop-in-project.ts';
@@ -33,7 +32,6 @@ const FILES = {
   'drizzle.config.ts': blocks(MIGRATIONS, 'ts')[0],
   'auth.ts': blocks(`${PAGE}#better-auth`, 'js')[0],
 };
-const NODE_26 = [fileURLToPath(new URL('../../.ci/node', import.meta.url)), '26'];
 
 const project = new DropInProject();
 const { root } = project;
@@ -45,7 +43,7 @@ const installed = await installPackages(root, ['--ignore-scripts', ...packages, 
 
 async function run(commands: string): Promise<string> {
   const options = { cwd: root, env: { NODE_ENV: undefined } };
-  const program = new Program([...NODE_26, 'bash', '-ec', commands], options);
+  const program = new Program(['bash', '-ec', commands], options);
   expect((await program.finish(140_000)).code, program.output).toBe(0);
   return program.stdout;
 }

@@ -14,7 +14,7 @@ import { interoperabilityRequired } from './peers.ts';
 
 const NGINX = '/usr/sbin/nginx';
 const root = directoryForFile('event-source');
-const installed = await installPackages(root, ['--ignore-scripts', 'eventsource@3.0.7']);
+const installed = await installPackages(root, ['--ignore-scripts', 'eventsource@5.1.9']);
 const missing =
   (installed.code === 0 ? undefined : installed.output.trim()) ??
   (existsSync(NGINX) ? undefined : 'nginx is not installed');

@@ -25,6 +25,7 @@ const {
   QUORATE_RUNS = IS_FULL_RUN ? '20' : '3',
   QUORATE_CHECKOUT = checkout,
 } = process.env;
+const NODE = [process.execPath, '--no-warnings'];
 const MIGRATIONS_PER_HISTORY = 5;
 /** For a busy machine. A history needs less than a second of CPU. */
 const LIMIT_MS = 240_000 + 10_000 * Number(QUORATE_RUNS);
@@ -35,10 +36,10 @@ const PACKAGE = {
     'drizzle-kit': '0.31.11',
     'drizzle-orm': '0.45.4',
     knex: '3.3.0',
-    kysely: '0.28.18',
+    kysely: '0.29.10',
     sequelize: '6.37.8',
-    typeorm: '1.1.1',
-    typescript: '5.9.3',
+    typeorm: '1.1.4',
+    typescript: '7.1.2',
     ws: '8.23.4',
   },
 };
@@ -55,13 +56,7 @@ test
   'the histories of %s end as on plain SQLite',
   async (tool) => {
     expect(installed).toMatchObject({ code: 0 });
-    const program = [
-      join(checkout, '.ci/node'),
-      '26',
-      'node',
-      '--no-warnings',
-      join(root, 'compare.mjs'),
-    ];
+    const program = [...NODE, join(root, 'compare.mjs')];
     const args = [
       `127.0.0.1:${await freePort()}`,
       join(checkout, 'dist'),
@@ -87,10 +82,9 @@ test
 test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
   "TypeORM's generated and hand-written files run as they are, and end as on plain SQLite",
   async () => {
-    const node = [join(checkout, '.ci/node'), '26', 'node', '--no-warnings'];
     const program = join(root, 'typeorm-folders.mjs');
     const { code, output } = await runCommand(
-      [...node, program, `127.0.0.1:${await freePort()}`, join(checkout, 'bin/quorate.js')],
+      [...NODE, program, `127.0.0.1:${await freePort()}`, join(checkout, 'bin/quorate.js')],
       INSTALLING,
     );
     expect(code, output).toBe(0);
@@ -102,9 +96,8 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
 test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
   "the manual's schemas survive a rebuild by TypeORM and by drizzle-kit",
   async () => {
-    const node = [join(checkout, '.ci/node'), '26', 'node', '--no-warnings'];
     const program = [join(root, 'recipes.mjs'), join(checkout, 'docs')];
-    const { code, output } = await runCommand([...node, ...program], INSTALLING);
+    const { code, output } = await runCommand([...NODE, ...program], INSTALLING);
     expect(code, output).toBe(0);
     expect(output).toContain('all are rebuilt');
   },

@@ -35,16 +35,15 @@ export async function buildCNode(program: string): Promise<string | undefined> {
 }
 
 /**
- * Builds the peers, or says why it cannot: without Debian's libdqlite-dev, go-dqlite,
- * golang-github-canonical-go-dqlite-dev, golang-go and gcc there is nothing to test against.
+ * Builds the peers, or says why it cannot: without Go 1.27, and Debian's libdqlite-dev, go-dqlite,
+ * golang-github-canonical-go-dqlite-dev and gcc, there is nothing to test against.
  */
 export async function buildPeers(): Promise<Peers | string> {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-peers-'));
   const cNode = join(directory, 'c-node');
   const missing = await buildCNode(cNode);
   if (missing !== undefined) return missing;
-  const go = ['/usr/local/go/bin/go', '/usr/lib/go/bin/go'].find((path) => existsSync(path));
-  if (go === undefined || !existsSync(GO_LIBRARIES)) return 'no Go or no go-dqlite sources';
+  if (!existsSync(GO_LIBRARIES)) return 'no go-dqlite sources';
   const env = {
     GO111MODULE: 'off',
     GOPATH: GO_LIBRARIES,
@@ -55,7 +54,7 @@ export async function buildPeers(): Promise<Peers | string> {
   };
   // The go command takes a directory outside of GOPATH only by a relative path.
   const programs = ['go-driver', 'go-app'].map((name) => `./${relative('.', source(name))}`);
-  const build = [go, 'build', ...QUICK_BUILD, '-o', directory, ...programs];
+  const build = ['go', 'build', ...QUICK_BUILD, '-o', directory, ...programs];
   const built = await runCommand(build, { env, limitMs: BUILD_MS });
   if (built.code !== 0) return `no Go programs: ${built.output.trim()}`;
   const [goDriver, goApp] = [join(directory, 'go-driver'), join(directory, 'go-app')];

@@ -1,10 +1,11 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { startNode } from '../../dist/index.js';
 import { DropInProject } from '../support/processes/drop-in-project.ts';
-import { INSTALLING, installPackages } from '../support/processes/packages.ts';
+import { installPackages } from '../support/processes/packages.ts';
 import { freePort } from '../support/processes/processes.ts';
 import { Program } from '../support/processes/program.ts';
 import { PATIENT } from '../support/processes/three-nodes.ts';
@@ -12,7 +13,6 @@ import { interoperabilityRequired } from './peers.ts';
 
 /* Prisma 8 opens SQLite through node:sqlite, which quorate/register replaces. The oracle is the same program on a file. */
 
-const NODE_26 = [fileURLToPath(new URL('../../.ci/node', import.meta.url)), '26', 'node'];
 const project = new DropInProject();
 const { root } = project;
 const installed = await installPackages(root, [
@@ -33,13 +33,12 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
     onTestFinished(() => node.close());
     await node.ready();
     const env = {
-      ...INSTALLING.env,
       QUORATE_SERVERS: address,
       QUORATE_STANDBY: '0',
       DO_NOT_TRACK: '1',
     };
     const run = async (...args: string[]): Promise<string> => {
-      const { code, stdout, stderr } = await new Program([...NODE_26, ...args], {
+      const { code, stdout, stderr } = await new Program([process.execPath, ...args], {
         cwd: root,
         env,
       }).finish(140_000);

@@ -1,6 +1,5 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { blocks, samples } from '../../scripts/check/package/documented-samples.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
@@ -31,7 +30,6 @@ const FILES = {
   'seed.ts': blocks(`${PAGE}#seed-the-database`, 'ts')[0],
 };
 const APP = 'NODE_ENV=development npx tsx app.ts';
-const NODE_26 = [fileURLToPath(new URL('../../.ci/node', import.meta.url)), '26'];
 
 const project = new DropInProject();
 const { root } = project;
@@ -50,7 +48,7 @@ function start(commands: string): Program {
     NODE_ENV: undefined,
     BROWSER: 'none',
   };
-  return new Program([...NODE_26, 'bash', '-ec', commands], { cwd: root, env });
+  return new Program(['bash', '-ec', commands], { cwd: root, env });
 }
 
 async function run(commands: string): Promise<string> {

@@ -25,7 +25,7 @@ cpSync(fileURLToPath(new URL('sqlite3-package', import.meta.url)), root, { recur
  * here, with the headers of the running Node, and without optimisation, which would take minutes.
  */
 async function install(): Promise<CommandResult> {
-  const packages = ['sqlite3@6.0.1', 'node-gyp@12.4.0', 'sequelize@6.37.8'];
+  const packages = ['sqlite3@6.0.1', 'node-gyp@13.2.0', 'sequelize@6.37.8'];
   const installed = await installPackages(root, ['--ignore-scripts', ...packages]);
   if (installed.code !== 0) return installed;
   const command = [

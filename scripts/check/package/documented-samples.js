@@ -18,19 +18,19 @@ const TESTED_ELSEWHERE = ['first-hour', 'tracing', 'production'];
 const VERSIONS = {
   ...devDependencies,
   '@libsql/client': '0.18.0',
-  '@mikro-orm/sql': '7.2.5',
-  '@nestjs/common': '12.7.2',
-  '@nestjs/core': '12.7.0',
+  '@mikro-orm/sql': '7.3.1',
+  '@nestjs/common': '12.9.0',
+  '@nestjs/core': '12.9.0',
   '@nestjs/typeorm': '12.0.4',
   '@prisma/client': '7.10.1',
-  'better-auth': '1.7.29',
+  'better-auth': '1.7.33',
   'drizzle-kit': '0.31.11',
-  objection: '4.4.3',
+  objection: '4.4.6',
   prisma: '7.10.1',
   'reflect-metadata': '0.2.2',
   sequelize: '6.37.8',
   sqlite3: '6.0.1',
-  typeorm: '1.1.1',
+  typeorm: '1.1.4',
 };
 
 const START = `import * as quorate from 'quorate';

@@ -7,8 +7,8 @@ import { freeAddress } from '../../../test/support/launch/free-port.js';
 import { startNodeProcess } from '../../../test/support/launch/program.js';
 import { run } from './run-program.js';
 
-export const LINTERS = ['publint@0.3.25', '@arethetypeswrong/cli@0.18.5'];
-export const RUNTIMES = ['bun@1.5.0', 'deno@2.9.6'];
+export const LINTERS = ['publint@0.3.25', '@arethetypeswrong/cli@0.18.6'];
+export const RUNTIMES = ['bun@1.5.0', 'deno@2.9.11'];
 
 const CLIENT = `
 import { connect } from 'quorate/client';
@@ -27,7 +27,8 @@ if (new DatabaseSync('driver.db').prepare('SELECT ? + 1 AS two').get(1).two !== 
 /** `tool` returns the path of a program of `LINTERS`. */
 export function lintPackage(project, archive, tool) {
   run(tool('publint'), [archive, '--strict'], project);
-  run(tool('attw'), [archive], project);
+  // This profile leaves out `moduleResolution: node10`, which does not read `exports`.
+  run(tool('attw'), [archive, '--profile', 'node16'], project);
   console.log('package: publint and are-the-types-wrong find nothing');
 }
 

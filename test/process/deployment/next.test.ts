@@ -19,10 +19,10 @@ const PACKAGES = [
   'next@16.5.3',
   'react@19.3.1',
   'react-dom@19.3.1',
-  'kysely@0.28.18',
+  'kysely@0.29.10',
   'typescript@7.1.2',
-  '@types/node@26.6.12',
-  '@types/react@19.3.4',
+  '@types/node@26.6.13',
+  '@types/react@19.3.5',
 ];
 const [CERT, KEY] = ['crt', 'key'].map((ending) => pathOf(`testdata/tls/shared.${ending}`));
 const PATIENT = { timeout: 180_000, interval: 250 };
