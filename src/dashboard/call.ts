@@ -36,7 +36,15 @@ export async function call<T>(name: string, request: object, signal?: AbortSigna
   }
   const refusal: Partial<CallError> | null = await response.json().catch(() => null);
   // A proxy may have answered in place of the node.
-  if (typeof refusal?.message !== 'string')
-    throw new CallError(`the node responded with HTTP status ${response.status}`);
+  if (typeof refusal?.message !== 'string') throw proxyError(response.status);
   throw new CallError(refusal.message, refusal.code);
+}
+
+/** Most errors of a proxy leave open whether the node has got the request, and so have no code. */
+function proxyError(status: number): CallError {
+  if (status !== 413) return new CallError(`the node responded with HTTP status ${status}`);
+  return new CallError(
+    "a proxy has refused the request as too large, so nothing was run: send less at a time, or raise the proxy's limit",
+    'MESSAGE_TOO_LARGE',
+  );
 }

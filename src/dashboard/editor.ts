@@ -8,7 +8,7 @@ import {
 import { defaultKeymap, history, historyKeymap, isolateHistory } from '@codemirror/commands';
 import { SQLite, type SQLNamespace, sql } from '@codemirror/lang-sql';
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from '@codemirror/language';
-import { Annotation, Compartment, EditorState, Transaction } from '@codemirror/state';
+import { Annotation, Compartment, EditorState, type Extension } from '@codemirror/state';
 import { drawSelection, EditorView, keymap, placeholder } from '@codemirror/view';
 import { tags } from '@lezer/highlight';
 
@@ -63,6 +63,8 @@ export interface EditorOptions {
 export class SqlEditor {
   readonly #view: EditorView;
   readonly #language = new Compartment();
+  readonly #extensions: Extension;
+  #database: string | undefined;
 
   constructor(container: HTMLElement, { run, changed }: EditorOptions) {
     const root = container.shadowRoot ?? container.attachShadow({ mode: 'open' });
@@ -70,34 +72,30 @@ export class SqlEditor {
       run();
       return true;
     };
-    const state = EditorState.create({
-      extensions: [
-        keymap.of([
-          { key: 'Mod-Enter', run: runs },
-          { key: 'Tab', run: acceptCompletion },
-          ...closeBracketsKeymap,
-          ...completionKeymap,
-          ...historyKeymap,
-          ...defaultKeymap,
-        ]),
-        this.#language.of(sql({ dialect: SQLite })),
-        history(),
-        drawSelection(),
-        bracketMatching(),
-        closeBrackets(),
-        autocompletion({ icons: false }),
-        syntaxHighlighting(COLORS),
-        THEME,
-        EditorView.lineWrapping,
-        EditorView.contentAttributes.of({ 'aria-label': 'SQL' }),
-        placeholder('SELECT …'),
-        EditorView.updateListener.of(({ docChanged, transactions }) => {
-          if (docChanged && !transactions.some((each) => each.annotation(LOADED)))
-            changed(this.text);
-        }),
-      ],
-    });
-    this.#view = new EditorView({ state, parent: root, root });
+    this.#extensions = [
+      keymap.of([
+        { key: 'Mod-Enter', run: runs },
+        { key: 'Tab', run: acceptCompletion },
+        ...closeBracketsKeymap,
+        ...completionKeymap,
+        ...historyKeymap,
+        ...defaultKeymap,
+      ]),
+      history(),
+      drawSelection(),
+      bracketMatching(),
+      closeBrackets(),
+      autocompletion({ icons: false }),
+      syntaxHighlighting(COLORS),
+      THEME,
+      EditorView.lineWrapping,
+      EditorView.contentAttributes.of({ 'aria-label': 'SQL' }),
+      placeholder('SELECT …'),
+      EditorView.updateListener.of(({ docChanged, transactions }) => {
+        if (docChanged && !transactions.some((each) => each.annotation(LOADED))) changed(this.text);
+      }),
+    ];
+    this.#view = new EditorView({ state: this.#newState(''), parent: root, root });
     this.#view.focus();
   }
 
@@ -105,23 +103,28 @@ export class SqlEditor {
     return this.#view.state.doc.toString();
   }
 
-  /** Replaces the text, which the user cannot undo. If it is the same, the selection stays. */
-  set text(text: string) {
-    this.#load(text, Transaction.addToHistory.of(false));
+  /**
+   * Shows the draft of a database. Undo, the selection and open suggestions start anew, so that nothing of the previous
+   * draft can return. If the editor already shows this one, they stay.
+   */
+  open(database: string, draft: string): void {
+    if (database === this.#database && draft === this.text) return;
+    this.#database = database;
+    this.#view.setState(this.#newState(draft, this.#language.get(this.#view.state)));
   }
 
   /** Replaces the text, so that Undo brings the present one back. */
   replaceUndoably(text: string): void {
-    this.#load(text, isolateHistory.of('full'));
-  }
-
-  #load(text: string, inHistory: Annotation<unknown>): void {
     if (text === this.text) return;
     this.#view.dispatch({
       changes: { from: 0, to: this.#view.state.doc.length, insert: text },
       selection: { anchor: 0 },
-      annotations: [LOADED.of(true), inHistory],
+      annotations: [LOADED.of(true), isolateHistory.of('full')],
     });
+  }
+
+  #newState(doc: string, language: Extension = sql({ dialect: SQLite })): EditorState {
+    return EditorState.create({ doc, extensions: [this.#extensions, this.#language.of(language)] });
   }
 
   /** Sets the table and column names for autocompletion. */

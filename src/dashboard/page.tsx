@@ -3,15 +3,18 @@ import { useEffect, useState } from 'preact/hooks';
 import { ActivityView } from './activity-view.tsx';
 import { ClusterView } from './cluster-view.tsx';
 import { HealthBanner } from './health.tsx';
+import { guardLeaving } from './leaving.ts';
 import { useLive } from './live.ts';
 import { LoginView } from './login-view.tsx';
 import { MigrationsView } from './migrations-view.tsx';
 import { PageLink } from './page-link.tsx';
 import { followSignInLink, signInReason, signOut } from './sign-in.ts';
+import { sqlRunner } from './sql-runner.ts';
 import { SqlView } from './sql-view.tsx';
 import { TablesView } from './tables-view.tsx';
 import { ThemeButton } from './theme.tsx';
 import { keptToken } from './token.ts';
+import { UnseenNotices } from './unseen-notices.tsx';
 
 const VIEWS = [
   { name: 'cluster', title: 'Cluster', View: ClusterView },
@@ -89,6 +92,7 @@ function Page({ linkFailure }: { readonly linkFailure: string | undefined }) {
       {cluster !== undefined && failure === undefined && shown !== 'cluster' && (
         <HealthBanner cluster={cluster} />
       )}
+      <UnseenNotices />
       <main class={failure === undefined ? '' : 'stale'}>
         {cluster === undefined ? (
           <p class="quiet">{failure === undefined ? 'Loading the cluster status …' : ''}</p>
@@ -100,4 +104,8 @@ function Page({ linkFailure }: { readonly linkFailure: string | undefined }) {
   );
 }
 
-void followSignInLink().then((failure) => render(<Page linkFailure={failure} />, document.body));
+guardLeaving();
+void followSignInLink().then((failure) => {
+  sqlRunner.resume();
+  render(<Page linkFailure={failure} />, document.body);
+});

@@ -172,10 +172,14 @@ export interface SqlReport {
   readonly failed?: FailedStatement | undefined;
 }
 
-export interface StopReport {
+/** What the node remembers of a run. */
+export interface KeptReport {
   /** How far the run got, without its rows; missing if the node does not know the run. */
   readonly report?: SqlReport | undefined;
 }
+
+/** Maximum length of the SQL of a run. It suffices for hand-typed SQL; database dumps go elsewhere. */
+export const SQL_MAX: number = 1024 * 1024;
 
 export interface SqlQuestion {
   readonly database: string;

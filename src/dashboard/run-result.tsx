@@ -1,17 +1,19 @@
 import { countText } from './format.ts';
 import { Plan } from './plan.tsx';
-import type { SqlQuestion, SqlReport } from './public.ts';
+import type { SqlQuestion } from './public.ts';
 import { ResultHeader } from './result-header.tsx';
-import { type Run, sqlRunner } from './sql-runner.ts';
+import { type FinishedRun, isInProgress, type Run } from './run.ts';
+import { sqlRunner } from './sql-runner.ts';
 import { StatementResult } from './statement-result.tsx';
 import { unkeyedList } from './unkeyed-list.ts';
 import { useTicks } from './use-call.ts';
+import { useRun } from './use-run.ts';
 
 /** Shows the progress of the editor's latest run, and then its results. */
 export function RunResult({ run }: { readonly run: Run }) {
   const { question } = run;
   if (run.state === 'running') return <Running question={question} since={run.since} />;
-  if (run.state === 'stopping') {
+  if (isInProgress(run)) {
     return (
       <p class="quiet" role="status">
         Asking the node how far the SQL got …
@@ -25,9 +27,7 @@ export function RunResult({ run }: { readonly run: Run }) {
       {unkeyedList(statements, (statement) => (
         <Result database={question.database} statement={statement} />
       ))}
-      {error !== undefined && (
-        <Failure question={question} report={run.report} isLost={run.state === 'lost'} />
-      )}
+      {error !== undefined && <Failure run={run} />}
       {error === undefined && statements.length === 0 && (
         <p class="quiet">There was no statement to run.</p>
       )}
@@ -52,34 +52,44 @@ function Running({ question, since }: { readonly question: SqlQuestion; readonly
   );
 }
 
-interface FailureProps {
-  readonly question: SqlQuestion;
-  readonly report: SqlReport;
-  readonly isLost: boolean;
-}
-
-function Failure({ question, report: { error, failed }, isLost }: FailureProps) {
+function Failure({ run }: { readonly run: FinishedRun }) {
+  const { question, report } = run;
   return (
     <section class="panel result">
-      <ResultHeader database={question.database} statement={failed ?? question}>
-        {isLost && (
-          <button type="button" onClick={() => sqlRunner.askAgain()}>
-            Ask the node again
-          </button>
-        )}
+      <ResultHeader database={question.database} statement={report.failed ?? question}>
+        {run.state === 'lost' && <AskAgain question={question} />}
       </ResultHeader>
+      <FailureNotes run={run} />
+    </section>
+  );
+}
+
+export function AskAgain({ question }: { readonly question: SqlQuestion }) {
+  const isBusy = isInProgress(useRun());
+  return (
+    <button type="button" disabled={isBusy} onClick={() => sqlRunner.askAgain(question)}>
+      Ask the node again
+    </button>
+  );
+}
+
+/** The error that has ended a run, and what it means for the failed statement and the later ones. */
+export function FailureNotes({ run: { state, report } }: { readonly run: FinishedRun }) {
+  const { error, failed } = report;
+  return (
+    <>
       <p class="notice bad" role="alert">
         {error}
       </p>
       {failed?.outcome === 'unknown' && (
         <p>
-          {isLost ? 'Any write in this SQL' : 'This write'} may or may not have been committed.
-          Check the data before you run it again.
+          {state === 'lost' ? 'Any write in this SQL' : 'This write'} may or may not have been
+          committed. Check the data before you run it again.
         </p>
       )}
       {failed !== undefined && failed.notRun > 0 && (
         <p class="quiet">{countText(failed.notRun, 'later statement')} did not run.</p>
       )}
-    </section>
+    </>
   );
 }

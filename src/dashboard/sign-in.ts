@@ -1,4 +1,5 @@
 import { type CallError, call } from './call.ts';
+import { confirmLeaving } from './leaving.ts';
 import { tabStorage } from './tab-storage.ts';
 import { keepToken } from './token.ts';
 
@@ -34,8 +35,12 @@ export function signInReason(failure: CallError | undefined): string | undefined
   return failure?.code === 'UNAUTHORIZED' ? failure.message : undefined;
 }
 
+const STOPS_SQL =
+  'Your SQL is still running. If you sign out, it stops, and you will not learn what it has committed. Sign out?';
+
 /** Forgets the token and whatever else the tab has kept, such as SQL, and loads the page anew. */
 export function signOut(): void {
-  tabStorage.clear();
+  if (!confirmLeaving(STOPS_SQL)) return;
+  tabStorage.close();
   location.replace(location.pathname);
 }

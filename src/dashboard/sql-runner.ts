@@ -1,124 +1,177 @@
 import { CallError, call } from './call.ts';
-import type { SqlQuestion, SqlReport, StopReport } from './public.ts';
-import { tabStorage } from './tab-storage.ts';
+import { type KeptReport, SQL_MAX, type SqlQuestion, type SqlReport } from './public.ts';
+import { type FinishedRun, hasWrites, isInProgress, type OngoingRun, type Run } from './run.ts';
+import { unreportedRun, unseenRuns } from './run-records.ts';
 
-/** Storage key of a run that may write, until the node has reported on it. It survives a reload. */
-const UNREPORTED = 'run';
 /** A write that is asked for again within this time comes from a double click, or a key that is pressed twice or held. */
 const REPEAT_MS = 1_000;
+const CANCELLED = 'the run was cancelled';
+const ANSWER_LOST = 'the answer of the node was lost';
 
-export type Run = { readonly question: SqlQuestion } & (
-  | { readonly state: 'running'; readonly since: number }
-  /** The page is asking the node how far the run got. */
-  | { readonly state: 'stopping' }
-  /** 'lost': the node could not tell what was committed, and the report says so. */
-  | { readonly state: 'ended' | 'lost'; readonly report: SqlReport }
-);
+/** Why SQL was not run: another run is in progress, the same write has just run, or the node would not accept it. */
+export type Refusal = 'busy' | 'repeat' | 'too-long';
 
-/** Why SQL was not run: another run is in progress, or the same write has just run. */
-export type Refusal = 'busy' | 'repeat';
-
-export function isInProgress(run: Run | undefined): boolean {
-  return run?.state === 'running' || run?.state === 'stopping';
-}
+type Asked = Omit<SqlQuestion, 'id'>;
 
 /** Runs the editor's SQL, one run at a time. It outlives the view, so a run goes on while the user looks at another. */
 class SqlRunner {
   #run: Run | undefined;
   #abort = new AbortController();
   #askedAt = 0;
-  #listener: ((run: Run | undefined) => void) | undefined;
-
-  constructor() {
-    addEventListener('beforeunload', (event) => {
-      if (isInProgress(this.#run) && this.#run?.question.mayWrite === true) event.preventDefault();
-    });
-  }
+  readonly #listeners = new Set<() => void>();
 
   get run(): Run | undefined {
     return this.#run;
   }
 
-  /** Tells `listener` of every change, until the returned function is called. */
-  watch(listener: (run: Run | undefined) => void): () => void {
-    this.#listener = listener;
-    listener(this.#run);
-    if (this.#run === undefined) this.askAgain();
-    return () => {
-      this.#listener = undefined;
-    };
+  /** Whether leaving the page would stop SQL that may write. */
+  get isWriting(): boolean {
+    const run = this.#run;
+    return isInProgress(run) && run.question.mayWrite && !run.isInherited;
+  }
+
+  /** Calls `listener` after every change of `run` or of the unseen runs, until the returned function is called. */
+  watch(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   /** Starts a run, or returns why it does not. */
-  start(asked: Omit<SqlQuestion, 'id'>, isLocal: boolean): Refusal | undefined {
+  start(asked: Asked, isLocal: boolean): Refusal | undefined {
     const isRepeat = Date.now() - this.#askedAt < REPEAT_MS && this.#hasWritten(asked);
     this.#askedAt = Date.now();
     if (isInProgress(this.#run)) return 'busy';
     if (isRepeat) return 'repeat';
-    const id = crypto.getRandomValues(new Uint32Array(4)).join('-');
-    void this.#perform({ ...asked, id, mayWrite: asked.mayWrite && !isLocal }, isLocal);
+    if (asked.sql.length > SQL_MAX) return 'too-long';
+    void this.#perform(asked, isLocal);
     return undefined;
+  }
+
+  /** If the run in progress cannot write, starts it anew on the node's local data. */
+  moveToLocalData(): void {
+    if (!isInProgress(this.#run) || this.#run.question.mayWrite) return;
+    this.cancel();
+    void this.#perform(this.#run.question, true);
   }
 
   cancel(): void {
     this.#abort.abort();
   }
 
-  /** Asks the node about a run whose outcome is unknown, also one from before a reload. */
-  askAgain(): void {
-    const kept = tabStorage.get(UNREPORTED);
-    if (kept === undefined) return;
-    void this.#stop(JSON.parse(kept), new CallError('the answer of the node was lost'));
+  /** Takes over the run that was unreported when the page was reloaded, or the tab duplicated. */
+  resume(): void {
+    const started = unreportedRun.get();
+    if (started !== undefined) void this.#follow(started.question, started.since);
+  }
+
+  /** Asks the node about a run whose outcome is unknown. */
+  askAgain(question: SqlQuestion): void {
+    if (!isInProgress(this.#run)) void this.#follow(question, Date.now());
+  }
+
+  /** Notes that the editor shows `run` to the user. That does not count if another run has just replaced it. */
+  markSeen(run: Run): void {
+    if (run !== this.#run) return;
+    unseenRuns.delete(run.question.id);
+    this.#notify();
+  }
+
+  /** Removes the notice of an unseen run for good. */
+  dismiss({ id }: SqlQuestion): void {
+    unseenRuns.delete(id);
+    unreportedRun.delete(id);
+    this.#notify();
   }
 
   /** Whether the last run was the same, and has written. */
-  #hasWritten({ database, sql, mayWrite }: Omit<SqlQuestion, 'id'>): boolean {
-    if (!mayWrite || this.#run === undefined || !('report' in this.#run)) return false;
+  #hasWritten({ database, sql, mayWrite }: Asked): boolean {
+    if (!mayWrite || this.#run === undefined || isInProgress(this.#run)) return false;
     const { question, report } = this.#run;
-    if (question.database !== database || question.sql !== sql) return false;
-    return [...report.statements, report.failed].some((each) => each?.outcome !== undefined);
+    return question.database === database && question.sql === sql && hasWrites(report);
   }
 
-  async #perform(question: SqlQuestion, isLocal: boolean): Promise<void> {
-    this.#abort = new AbortController();
-    this.#show({ question, state: 'running', since: Date.now() });
+  async #perform(asked: Asked, isLocal: boolean): Promise<void> {
+    const id = crypto.getRandomValues(new Uint32Array(4)).join('-');
+    const question = { ...asked, id, mayWrite: asked.mayWrite && !isLocal };
+    const run = { question, state: 'running', since: Date.now(), isInherited: false } as const;
+    const signal = this.#begin(run);
     try {
-      if (question.mayWrite) tabStorage.set(UNREPORTED, JSON.stringify(question));
-      const name = isLocal ? 'local-sql' : 'sql';
-      this.#end(question, await call<SqlReport>(name, question, this.#abort.signal));
+      this.#end(question, await call<SqlReport>(isLocal ? 'local-sql' : 'sql', question, signal));
     } catch (error) {
-      const failure = this.#abort.signal.aborted
-        ? new Error('the run was cancelled')
-        : asError(error);
-      if (question.mayWrite) await this.#stop(question, failure);
+      // The run has moved to local data.
+      if (this.#run !== run) return;
+      const failure = signal.aborted ? new Error(CANCELLED) : asError(error);
+      if (question.mayWrite) await this.#stop(run, failure);
       else this.#end(question, { statements: [], error: failure.message });
     }
   }
 
+  /** Waits for the report on an earlier run. Only Cancel stops the run, since another tab may still be waiting for it. */
+  async #follow(question: SqlQuestion, since: number): Promise<void> {
+    const run = { question, state: 'running', since, isInherited: true } as const;
+    unseenRuns.delete(question.id);
+    const signal = this.#begin(run);
+    const answer = await askAbout('await-sql', question, signal);
+    if (answer?.report !== undefined) this.#end(question, answer.report);
+    else if (signal.aborted) await this.#stop(run, new Error(CANCELLED));
+    else this.#lose(question, ANSWER_LOST);
+  }
+
+  /** Returns the signal that Cancel aborts. */
+  #begin(run: OngoingRun): AbortSignal {
+    this.#abort = new AbortController();
+    if (run.question.mayWrite) unreportedRun.set(run);
+    this.#show(run);
+    return this.#abort.signal;
+  }
+
   /** Stops a run that has got no answer because of `failure`, and shows how far it got. */
-  async #stop(question: SqlQuestion, failure: Error): Promise<void> {
-    this.#show({ question, state: 'stopping' });
-    const answer = await call<StopReport>('stop-sql', { id: question.id }).catch(() => undefined);
+  async #stop(run: OngoingRun, failure: Error): Promise<void> {
+    const { question } = run;
+    this.#show({ ...run, state: 'stopping' });
+    const answer = await askAbout('stop-sql', question);
     const error = failure.message;
     // If the node has answered with an error and does not know the run, it has refused to start it.
     const isRefused = failure instanceof CallError && failure.code !== undefined;
     if (answer?.report !== undefined) this.#end(question, answer.report);
     else if (answer !== undefined && isRefused) this.#end(question, { statements: [], error });
-    else {
-      const failed = { sql: question.sql, outcome: 'unknown', notRun: 0 } as const;
-      this.#show({ question, state: 'lost', report: { statements: [], error, failed } });
-    }
+    else this.#lose(question, error);
   }
 
   #end(question: SqlQuestion, report: SqlReport): void {
-    tabStorage.delete(UNREPORTED);
-    this.#show({ question, state: 'ended', report });
+    unreportedRun.delete(question.id);
+    this.#finish({ question, state: 'ended', report });
+  }
+
+  #lose(question: SqlQuestion, error: string): void {
+    const failed = { sql: question.sql, outcome: 'unknown', notRun: 0 } as const;
+    this.#finish({ question, state: 'lost', report: { statements: [], error, failed } });
+  }
+
+  /** A report on writes, also on those that an error has prevented, is unseen until the editor says otherwise. */
+  #finish(run: FinishedRun): void {
+    const { question, report } = run;
+    if (question.mayWrite && (hasWrites(report) || report.error !== undefined)) unseenRuns.add(run);
+    this.#show(run);
   }
 
   #show(run: Run): void {
     this.#run = run;
-    this.#listener?.(run);
+    this.#notify();
   }
+
+  #notify(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+/** Returns undefined if the call fails. */
+function askAbout(
+  name: 'await-sql' | 'stop-sql',
+  { id }: SqlQuestion,
+  signal?: AbortSignal,
+): Promise<KeptReport | undefined> {
+  return call<KeptReport>(name, { id }, signal).catch(() => undefined);
 }
 
 function asError(error: unknown): Error {

@@ -1,11 +1,15 @@
+import type { ComponentChildren } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { SqlEditor } from './editor.ts';
+import { numberText } from './format.ts';
 import { NoDatabase } from './no-database.tsx';
-import type { TablesReport } from './public.ts';
+import { SQL_MAX, type TablesReport } from './public.ts';
+import { isInProgress } from './run.ts';
 import { RunResult } from './run-result.tsx';
-import { isInProgress, type Refusal, sqlRunner } from './sql-runner.ts';
+import { type Refusal, sqlRunner } from './sql-runner.ts';
 import { tabStorage } from './tab-storage.ts';
 import { useCall } from './use-call.ts';
+import { useMarkSeen, useRun } from './use-run.ts';
 import {
   chosenDatabase,
   isFollowed,
@@ -18,10 +22,20 @@ import {
 /** Maximum number of databases in the drop-down list. The one chosen on the Data page is always included. */
 const OFFERED_MAX = 200;
 const DEFAULT_SQL = 'SELECT name, type FROM sqlite_schema ORDER BY name;';
+/** Storage key that is set while "local data" is chosen. The choice outlives the view, which each table opens anew. */
+const LOCAL_DATA = 'local data';
 
-const REFUSALS: Readonly<Record<Refusal, string>> = {
-  busy: 'No second run was started, because the one below was still in progress.',
-  repeat: 'This write has just run, so it was not repeated. To repeat it, wait a second first.',
+/** `shell` is the command that opens the same database in a terminal. */
+const REFUSALS: Readonly<Record<Refusal, (shell: string) => ComponentChildren>> = {
+  busy: () => 'No second run was started, because the one below was still in progress.',
+  repeat: () =>
+    'This write has just run, so it was not repeated. To repeat it, wait a second first.',
+  'too-long': (shell) => (
+    <>
+      This SQL was not run, because it has more than {numberText(SQL_MAX)} characters. Save it in a
+      file, and run that with <code>{shell} &lt; FILE</code>.
+    </>
+  ),
 };
 
 /** Each database has its own draft, so SQL that was written for one never appears under another. */
@@ -50,12 +64,19 @@ export function SqlView({ cluster, hash }: ViewProps) {
   const container = useRef<HTMLDivElement>(null);
   const [editor, setEditor] = useState<SqlEditor>();
   const [isEditorMissing, setEditorMissing] = useState(false);
-  const [isLocal, setLocal] = useState(false);
+  const [isLocal, setLocal] = useState(tabStorage.get(LOCAL_DATA) !== undefined);
   /** Whether the editor's SQL came from a link, and the user has neither edited nor run it. */
   const [isFromLink, setFromLink] = useState(false);
   const [refusal, setRefusal] = useState<Refusal>();
-  const [run, setRun] = useState(sqlRunner.run);
-  useEffect(() => sqlRunner.watch(setRun), []);
+  const run = useRun();
+
+  const chooseLocal = (isChosen: boolean): void => {
+    if (isChosen) tabStorage.set(LOCAL_DATA, 'chosen');
+    else tabStorage.delete(LOCAL_DATA);
+    setLocal(isChosen);
+    // A query that waits for a leader would keep every other one from running.
+    if (isChosen && !reachesLeader(cluster)) sqlRunner.moveToLocalData();
+  };
 
   const start = ({ isPlan = false, mayWrite = false }): void => {
     const asked = { database, sql: editor?.wanted ?? '', isPlan, mayWrite: mayWrite && canWrite };
@@ -88,17 +109,20 @@ export function SqlView({ cluster, hash }: ViewProps) {
   // This is a layout effect, so that there is no moment at which the editor has the SQL of another database.
   useLayoutEffect(() => {
     if (editor === undefined) return;
-    editor.text = draftOf(database);
+    editor.open(database, draftOf(database));
     if (linked !== undefined) editor.replaceUndoably(linked);
     setRefusal(undefined);
     setFromLink(linked !== undefined);
     if (linked !== undefined && isFollowed(linked)) latest.current.start({ isPlan: wantsPlan });
   }, [editor, database, linked, wantsPlan]);
+  // Until the editor has loaded and the effect above has run, a link may yet replace the report.
+  useMarkSeen(editor === undefined ? undefined : run);
 
   const { value: schema } = useCall<TablesReport>('tables', { database });
-  useEffect(() => {
-    if (editor === undefined || schema === undefined) return;
-    const names = schema.tables.map((table) => [table.name, table.columns.map(({ name }) => name)]);
+  useLayoutEffect(() => {
+    if (editor === undefined) return;
+    const tables = schema?.tables ?? [];
+    const names = tables.map((table) => [table.name, table.columns.map(({ name }) => name)]);
     editor.schema = Object.fromEntries(names);
   }, [editor, schema]);
 
@@ -125,7 +149,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
             <input
               type="checkbox"
               checked={isLocal}
-              onChange={({ currentTarget }) => setLocal(currentTarget.checked)}
+              onChange={({ currentTarget }) => chooseLocal(currentTarget.checked)}
             />{' '}
             local data
           </label>
@@ -145,7 +169,7 @@ export function SqlView({ cluster, hash }: ViewProps) {
       )}
       {refusal !== undefined && (
         <p class="notice" role="status">
-          {REFUSALS[refusal]}
+          {REFUSALS[refusal](`quorate shell -s ${cluster.address} ${database}`)}
         </p>
       )}
       {isFromLink && (

@@ -26,9 +26,10 @@ export function StatementResult({ database, statement }: ResultProps) {
   );
 }
 
-function summaryOf({ columns, rows, changed, outcome, ms }: StatementReport): string {
+export function summaryOf({ columns, rows, changed, outcome, ms }: StatementReport): string {
   const time = durationText(ms);
-  if (columns.length > 0) return `${countText(rows.length, 'row')} · ${time}`;
-  if (changed === undefined || outcome !== 'committed') return time;
-  return `${countText(changed, 'row')} changed · ${time}`;
+  // A write counts the rows that it has changed. With RETURNING, the table may show only some of them.
+  if (changed !== undefined)
+    return outcome === 'committed' ? `${countText(changed, 'row')} changed · ${time}` : time;
+  return columns.length > 0 ? `${countText(rows.length, 'row')} · ${time}` : time;
 }

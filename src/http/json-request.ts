@@ -1,9 +1,10 @@
+import { SQL_MAX } from '../dashboard/public.ts';
 import { requireRight } from './access.ts';
 import type { Exchange } from './exchange.ts';
 import { HttpError } from './http-error.ts';
 
-/** Maximum length of a text field in a JSON request. It suffices for hand-typed SQL; database dumps go elsewhere. */
-const TEXT_MAX = 1024 * 1024;
+/** Maximum length of a text field in a JSON request. The longest one is the dashboard's SQL. */
+const TEXT_MAX = SQL_MAX;
 
 type Caller = Pick<Exchange, 'rights' | 'token' | 'client' | 'tenant' | 'certificate'>;
 

@@ -62,7 +62,7 @@ test('a token opens its databases and nothing else', async () => {
     expect((await fetch(port.url + path, { headers: bearer(some) })).status).toBe(403);
   }
   const json = { 'content-type': 'application/json', ...bearer(some) };
-  for (const call of ['cluster', 'past', 'ticket', 'sql', 'local-sql', 'stop-sql']) {
+  for (const call of ['cluster', 'past', 'ticket', 'sql', 'local-sql', 'await-sql', 'stop-sql']) {
     expect((await port.post(`/dashboard/api/${call}`, {}, json)).status).toBe(403);
   }
 });

@@ -224,5 +224,40 @@ describe.skipIf(CHROMIUM === undefined)('the state of a cluster', () => {
       expect(await textOfPage()).not.toContain('0001_account');
       await tab.keep('no-majority-migrations');
     });
+
+    test('local data answers the query that waits, and stays chosen for every later one', async () => {
+      const localData = page.getByLabel('local data');
+      const openTable = async (database: string, table: string): Promise<void> => {
+        await tab.open('Data');
+        await link(database).click();
+        await link(table).click();
+      };
+      const expectLocal = async (column: string): Promise<void> => {
+        expect(await localData.isChecked()).toBe(true);
+        await page.getByRole('columnheader', { name: column, exact: true }).waitFor();
+      };
+      await openTable('shop', 'item');
+      await page.getByText('Running for').waitFor();
+      await localData.check();
+      await expectLocal('photo');
+      await openTable('accounts', 'account');
+      await expectLocal('mail');
+      await page.getByRole('combobox', { name: 'Database' }).selectOption('shop');
+      await page.getByRole('textbox', { name: 'SQL' }).getByText('sqlite_schema').waitFor();
+      await tab.button('Run').click();
+      await expectLocal('type');
+      await page.reload();
+      await tab.button('Run').click();
+      await expectLocal('type');
+      await visit('#/cluster');
+      await page.getByRole('heading', { name: 'Outage' }).waitFor();
+      await visit('#/sql?database=shop&sql=SELECT 1 AS linked');
+      await page.getByText('This SQL came from a link').waitFor();
+      await tab.button('Run').click();
+      await expectLocal('linked');
+      await localData.uncheck();
+      await page.reload();
+      expect(await localData.isChecked()).toBe(false);
+    });
   });
 });

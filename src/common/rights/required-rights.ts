@@ -131,7 +131,8 @@ export const REQUIRED_RIGHTS = {
     'dashboard/local-migrations': 'read-local',
     'dashboard/sql': 'read-all',
     'dashboard/local-sql': 'read-local',
-    /** Its answer has no rows, and only the page that has started a run knows its id. */
+    /** The answers of these two have no rows, and only the page that has started a run knows its id. */
+    'dashboard/await-sql': 'monitor',
     'dashboard/stop-sql': 'monitor',
     'dashboard/cancel': 'write-all',
     'dashboard/assign': 'write-all',

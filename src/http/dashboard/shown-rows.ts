@@ -5,10 +5,13 @@ import { cellOf, sizeOf } from './cells.ts';
 
 /** Maximum number of rows shown. A person reads no more, and a query can use LIMIT and OFFSET. */
 const ROWS_MAX = 1_000;
+/** A write has no next page: running it again would change the data again. */
+const WRITE_HAS_RUN = 'The whole statement has run, so do not repeat it to see the others';
 
 /** Collects as many rows of a statement as the page shows. */
 export class ShownRows {
   readonly #sizeMax: number;
+  readonly #isRead: boolean;
   readonly #enough = new AbortController();
   /** Aborted when no further row will be shown. */
   readonly enough: AbortSignal = this.#enough.signal;
@@ -19,8 +22,9 @@ export class ShownRows {
   #attempts = 0;
   size = 0;
 
-  constructor(sizeMax: number) {
+  constructor(sizeMax: number, isRead: boolean) {
     this.#sizeMax = sizeMax;
+    this.#isRead = isRead;
   }
 
   handler(): RowsHandler {
@@ -42,14 +46,19 @@ export class ShownRows {
     const cells = row.map(cellOf);
     const size = cells.reduce((sum: number, cell) => sum + sizeOf(cell), 2);
     if (this.shown.length >= ROWS_MAX) {
-      this.cut = `only the first ${ROWS_MAX} rows are shown; use LIMIT and OFFSET to see others`;
+      this.#cutOff(`only the first ${ROWS_MAX} rows are shown`);
     } else if (this.size + size > this.#sizeMax) {
-      this.cut = `only the first ${this.shown.length} rows fit into the size limit of a response`;
+      this.#cutOff(
+        `only the first ${this.shown.length} rows fit into the size limit of a response`,
+      );
     } else {
       this.shown.push(cells);
       this.size += size;
-      return;
     }
+  }
+
+  #cutOff(reason: string): void {
+    this.cut = `${reason}. ${this.#isRead ? 'Use LIMIT and OFFSET to see others' : WRITE_HAS_RUN}`;
     this.#enough.abort();
   }
 }

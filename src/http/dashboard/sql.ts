@@ -8,7 +8,7 @@ import {
 } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import { classify, placeholdersOf, splitStatements } from '../../common/sql/index.ts';
-import type { SqlReport, StatementReport, StopReport } from '../../dashboard/public.ts';
+import type { KeptReport, SqlReport, StatementReport } from '../../dashboard/public.ts';
 import { reading } from '../hrana/read-only.ts';
 import { SqlStream, type StatementLimits } from '../hrana/stream.ts';
 import { type HttpContext, withDatabase } from '../http-context.ts';
@@ -33,8 +33,10 @@ interface Target {
   run(request: DatabaseRequest, limits: StatementLimits, isLast: boolean): Promise<StatementResult>;
 }
 
+type SqlCallName = 'sql' | 'local-sql' | 'await-sql' | 'stop-sql';
+
 /** Returns the calls of the SQL editor. */
-export function sqlCalls(): Readonly<Record<'sql' | 'local-sql' | 'stop-sql', Call>> {
+export function sqlCalls(): Readonly<Record<SqlCallName, Call>> {
   const runs = new SqlRuns();
   return {
     sql: (request, context, signal) => {
@@ -47,7 +49,10 @@ export function sqlCalls(): Readonly<Record<'sql' | 'local-sql' | 'stop-sql', Ca
       );
     },
     'local-sql': (request, context, signal) => read(request, context, signal, true),
-    'stop-sql': async (request): Promise<StopReport> => ({
+    'await-sql': async (request): Promise<KeptReport> => ({
+      report: await runs.report(request.text('id')),
+    }),
+    'stop-sql': async (request): Promise<KeptReport> => ({
       report: await runs.stop(request.text('id')),
     }),
   };
@@ -125,7 +130,7 @@ async function runAll(
     ran.map((statement, at) => ({ ...statement, outcome: outcomeAt(at) }));
   let sizeLeft = ANSWER_MAX;
   for (const [at, sql] of texts.entries()) {
-    const rows = new ShownRows(sizeLeft);
+    const rows = new ShownRows(sizeLeft, classify(sql).isRead);
     const notRun = texts.length - at - 1;
     try {
       ran.push(await runOne(target, sql, rows, signal, notRun === 0));
