@@ -32,7 +32,7 @@ export function countersOf(carrier: object | undefined): ConnectionCounters | un
   return contextOf(carrier)?.counters;
 }
 
-/** Returns parameters that do or do not ask the node to refuse their `Date` beside SQLite's own timestamps. */
+/** Returns parameters that do or do not ask the node to refuse their `Date` beside times of another format. */
 export function withDefaultDate(
   parameters: ExtensionParameters,
   hasDefaultDate: boolean,

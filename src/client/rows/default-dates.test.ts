@@ -18,10 +18,12 @@ await db.executeMultiple(`
     id integer primary key, session references session, starts text, note default 'current_timestamp',
     datetime datetime, created text default (strftime('%Y-%m-%dT%H:%M:%fZ')));
   create view recent as select created as since from session;
+  create table token (id integer primary key, expires text, created integer default (unixepoch()));
+  create table archive (id, expires, created integer default (unixepoch()), moved text);
   insert into session (id) values (1)`);
 
 const PAST = new Date('2020-01-01T00:00:00Z');
-const REFUSED = { code: 'PARAMETERS', message: expect.stringContaining("dates: 'sqlite'") };
+const REFUSED = { code: 'PARAMETERS', message: expect.stringContaining('write datetime(?)') };
 const CLEAN_UP = 'delete from session where created < ?';
 const FIND = 'select id from session where created > ?';
 /** Too long for the threads that run short queries. */
@@ -41,6 +43,16 @@ describe('ordinary work goes on', () => {
     "select * from booking where starts > ? and created < strftime('%Y-%m-%dT%H:%M:%fZ', 'now')",
     "select unixepoch(?) as seconds, date('now'), 'current_timestamp'",
     'select value from json_each(json_array(?))',
+    'select * from session where created > datetime(?)',
+    "select * from session where strftime('%s', created) > strftime('%s', ?1) and created > date(?1)",
+    'select * from token where created < unixepoch(?)',
+    "select * from token where created < unixepoch(coalesce(?, 'now'))",
+    'select * from token where created > unixepoch() - 60 and expires > ? order by created',
+    "select * from token where strftime('%Y-%m-%dT%H:%M:%fZ', created, 'unixepoch') > ?",
+    'insert into token (expires) values (?) returning *',
+    'insert into token values (null, ?, 1) on conflict do update set created = 2',
+    'insert into archive select *, ? from token',
+    'update token set expires = ?, created = unixepoch() where created < 1',
   ])('%s', async (sql) => {
     await expect(db.execute(sql, [PAST])).resolves.toBeDefined();
     await expect(remote.execute(sql, [PAST], { key: sql })).resolves.toBeDefined();
@@ -104,7 +116,49 @@ test.each([
   ['select * from booking where starts between ? and CURRENT_TIMESTAMP', 'CURRENT_TIMESTAMP'],
   ["select ? < DateTime('now', '-1 hour')", 'datetime()'],
 ])('%s is refused for %s', async (sql, source) => {
-  await expect(db.execute(sql, [PAST])).rejects.toThrow(`timestamps (${source})`);
+  await expect(db.execute(sql, [PAST])).rejects.toThrow(
+    `another format (${source}, such as '2027-03-01 09:00:00')`,
+  );
+});
+
+test.each([
+  ['insert into token (expires, created) values (null, 1), (null, ?)', 'unixepoch(?)'],
+  ['insert into token values (null, null, ?)', 'unixepoch(?)'],
+  ['insert into token (id) values (1) on conflict do update set created = ?', 'unixepoch(?)'],
+  ['update or ignore token as t set created = ?', 'unixepoch(?)'],
+  ['select created as c from token where c < ?', 'unixepoch(?)'],
+  ['select * from booking where julianday(starts) < ?', 'julianday(?)'],
+  ['select * from booking where date(starts) = ?', 'date(?)'],
+  ['select * from session, token where token.created < ?', 'unixepoch(?)'],
+  ['select * from session where created < datetime(?1) and expires < ?1', 'datetime(?)'],
+  ["select * from session where created < datetime(?, 'unixepoch')", 'datetime(?)'],
+])('%s is refused in favour of %s', async (sql, conversion) => {
+  await expect(db.execute(sql, [PAST])).rejects.toThrow(`write ${conversion} in place`);
+});
+
+test('a Date that datetime() would turn into NULL is refused', async () => {
+  const query = db.query('select * from session where created < datetime(?)', [new Date(8.64e15)]);
+  await expect(query).rejects.toThrow('a year from 0 to 9999');
+});
+
+test('only the parameters that are dates count, in each statement of a batch', async () => {
+  const sql = 'update session set expires = ? where created < datetime(?)';
+  const statements = (last: Date | string) =>
+    [null, 'never', last].flatMap((expires, at) => [
+      { sql, args: [expires, PAST] },
+      ...(at === 0 ? ['select 1'] : []),
+    ]);
+  await expect(remote.batch(statements('soon'))).resolves.toHaveLength(4);
+  await expect(remote.batch(statements(PAST))).rejects.toMatchObject(REFUSED);
+  for (const mode of ['write', 'concurrent'] as const) {
+    const batch = remote.transaction((tx) => tx.batch(statements(PAST)), { mode });
+    await expect(batch).rejects.toMatchObject(REFUSED);
+  }
+});
+
+test('deeply nested SQL is checked too', async () => {
+  const sql = `select * from token where ${'('.repeat(900)}created < ?${')'.repeat(900)}`;
+  await expect(db.query(sql, [PAST])).rejects.toThrow('write unixepoch(?)');
 });
 
 type Way = (database: Database, date: Date) => Promise<unknown>;
@@ -157,19 +211,22 @@ const WAYS: Readonly<Record<string, Way>> = {
 describe.each([
   ['a node', db, () => node.database('app', { dates: 'sqlite' })],
   ['a client', remote, () => connect({ ...access, database: 'app', dates: 'sqlite' })],
-])('%s', (_name, database, withRemedy) => {
-  test.each(Object.keys(WAYS))('%s: the Date is refused, and the remedy works', async (way) => {
-    const date = await startOfDay();
-    await expect(WAYS[way](database, date)).rejects.toMatchObject(REFUSED);
-    await using remedied = withRemedy();
-    await WAYS[way](remedied, date);
-    expect(await db.query('select id from session')).toHaveLength(1);
-  });
+])('%s', (_name, database, withFormat) => {
+  test.each(Object.keys(WAYS))(
+    '%s: the Date is refused, unless its format is chosen',
+    async (way) => {
+      const date = await startOfDay();
+      await expect(WAYS[way](database, date)).rejects.toMatchObject(REFUSED);
+      await using chosen = withFormat();
+      await WAYS[way](chosen, date);
+      expect(await db.query('select id from session')).toHaveLength(1);
+    },
+  );
 });
 
 test('db.local refuses it too', async () => {
   await expect.poll(() => db.local?.all('select id from session')).toHaveLength(1);
-  expect(() => db.local?.all(FIND, [PAST])).toThrow("dates: 'sqlite'");
+  expect(() => db.local?.all(FIND, [PAST])).toThrow('write datetime(?)');
   expect(db.local?.all(FIND, [PAST], { dates: 'sqlite' })).toHaveLength(1);
 });
 

@@ -1,4 +1,5 @@
 export * from './bare-text.ts';
+export * from './bound-dates.ts';
 export * from './canonical-schema.ts';
 export * from './change.ts';
 export * from './classify.ts';

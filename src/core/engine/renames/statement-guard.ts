@@ -7,6 +7,8 @@ export interface StatementGuard {
   readonly isQuick: boolean;
   /** Throws if the first statement of `sql` is refused. It may open helpers of the connection. */
   check(connection: PlainConnection, sql: string): void;
+  /** Whether a statement uses SQLite's timestamps only because of migrations that the caller does not know (E17). */
+  predatesTimestamps(connection: PlainConnection, sql: string): boolean;
 }
 
 /** Compiles a statement, and asks the guard. If it does not compile, the guard may know the cause, and gets `text`. */

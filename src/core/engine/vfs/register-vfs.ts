@@ -59,8 +59,9 @@ export function registerVfs(
     0,
     0,
     library.guardedFunction('iii', (_vfs, out) => {
-      onTimeUsed?.();
-      const milliseconds = Math.floor(clock.wallMs()) + JULIAN_EPOCH_MS;
+      const { pretendedTimeMs } = library;
+      if (pretendedTimeMs === undefined) onTimeUsed?.();
+      const milliseconds = Math.floor(pretendedTimeMs ?? clock.wallMs()) + JULIAN_EPOCH_MS;
       library.buffer.writeBigInt64LE(BigInt(milliseconds), out);
       return SQLITE.OK;
     }),

@@ -128,6 +128,11 @@ export class BatchCursor implements WorkCursor {
   #start = 0;
   #run = 0;
   #inRun = 0;
+  /**
+   * The SQL whose dates must be checked. A client of 0.9.0 marks only the first repetition that has a `Date`, even if a
+   * later one has another. Delete this in 0.11.0.
+   */
+  readonly #checked = new Set<string | undefined>();
   index = 0;
 
   constructor(statements: StatementBatch) {
@@ -148,7 +153,9 @@ export class BatchCursor implements WorkCursor {
     this.#parameters.offset = this.#start;
     statement.clearBindings();
     const parameters = readParameters(this.#parameters);
-    statement.bindContext(parameters.context);
+    const { context } = parameters;
+    statement.bindContext(this.#checksDates() ? { ...context, hasDefaultDate: true } : context);
+    if (statement.checksDates()) this.#checked.add(this.sql);
     if (parameters.kind === 'named') {
       for (const [name, value] of parameters.values) {
         bindValue(statement, parameterIndex(statement, name), value);
@@ -165,9 +172,14 @@ export class BatchCursor implements WorkCursor {
     return readParameters(this.#parameters).context?.counters !== undefined;
   }
 
-  /** The encoded parameters of the batch's next statements, as far as they repeat the current statement's SQL. */
+  /** Whether the values of the current statement must go through `bind`, which looks for dates among them. */
+  #checksDates(): boolean {
+    return this.#checked.size > 0 && this.#checked.has(this.sql);
+  }
+
+  /** The encoded parameters of the batch's next statements, as far as they repeat its SQL and need no `bind`. */
   get rest(): { readonly bytes: Uint8Array; readonly offset: number; readonly count: number } {
-    const count = this.#runs[this.#run].count - this.#inRun;
+    const count = this.#checksDates() ? 0 : this.#runs[this.#run].count - this.#inRun;
     return { bytes: this.#parameters.bytes, offset: this.#start, count };
   }
 

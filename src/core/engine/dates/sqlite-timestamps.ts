@@ -1,13 +1,14 @@
-import { QuorateError, SQLITE, utf8 } from '../../../common/base/index.ts';
+import { utf8 } from '../../../common/base/index.ts';
 import { find, foldCase, wordsOf } from '../../../common/sql/index.ts';
 import { ACTION, type AuthorizerRequest } from '../authorizer.ts';
 import type { Execution } from '../execution.ts';
-import { NestedQuery, SqlError } from '../nested-query.ts';
-import type { DoubleQuotes } from './exact-names.ts';
+import { ask } from './schema-times.ts';
+import type { TimeSource } from './time-formats.ts';
 
 /*
  * SQLite writes a time as `2027-03-01 09:00:00`, which sorts before every ISO string of the same day. So a statement that
- * uses such timestamps refuses a `Date` whose format the application has not chosen (E17).
+ * uses such timestamps refuses a `Date` whose format the application has not chosen (E17). It does so whichever
+ * columns it names, since other statements may fill any column of such a table with CURRENT_TIMESTAMP.
  */
 
 /** The functions that return such timestamps, and how they are written. */
@@ -29,9 +30,11 @@ export interface CompilingConnection extends Execution {
   prepareAtAsIs(
     text: Uint8Array,
     offset: number,
-    quotes: DoubleQuotes,
+    quotes: 'names-and-texts',
   ): { release(): void } | undefined;
 }
+
+type Default = readonly [column: string, expression: string];
 
 interface UsedTable {
   readonly schema: string;
@@ -41,31 +44,33 @@ interface UsedTable {
   isInserted: boolean;
 }
 
-/**
- * Returns where a statement gets SQLite's own timestamps from, in the words of a message; '' = it uses none. Compiles
- * the statement once more, so that statements without a `Date` pay nothing. Throws SQLite's errors.
- */
-export function timestampSourceOf(connection: CompilingConnection, sql: string): string {
-  const accesses = accessesOf(connection, sql);
-  for (const table of tablesOf(accesses)) {
-    const column = usedTimestampColumn(connection, table);
-    if (column !== undefined) return `the default of ${table.name}.${column}`;
-  }
-  for (const { action, second = '', source } of accesses) {
-    const call = action === ACTION.FUNCTION ? FUNCTIONS.get(foldCase(second)) : undefined;
-    // SQLite may also report the defaults of a table that only a foreign key changes.
-    if (call !== undefined && (source !== undefined || callsTimestamp(sql))) return call;
-  }
-  return '';
+/** Whether a statement uses SQLite's own timestamps. Throws SQLite's errors. */
+export function usesTimestamps(connection: CompilingConnection, sql: string): boolean {
+  return timestampSourceIn(connection, sql, accessesOf(connection, sql)) !== undefined;
 }
 
-export function dateRefusal(source: string): QuorateError {
-  const text = `the statement has a Date parameter, and uses SQLite's own timestamps (${source}). Those look like '2027-03-01 09:00:00', so comparing them with an ISO string gives wrong results. Choose how a Date is bound, with the option dates of openDatabase or of this call: dates: 'sqlite' if the stored values look like that or there are none yet, or dates: 'iso' if they look like '2027-03-01T09:00:00.000Z'`;
-  return new QuorateError('PARAMETERS', text, { rawCode: SQLITE.RANGE });
+/** Returns where a statement gets SQLite's own timestamps from, if it uses any. */
+export function timestampSourceIn(
+  connection: Execution,
+  sql: string,
+  accesses: readonly AuthorizerRequest[],
+): TimeSource | undefined {
+  for (const table of tablesOf(accesses)) {
+    const [column, expression] = usedTimestampColumn(connection, table) ?? [];
+    if (expression !== undefined)
+      return { name: `${table.name}.${column}`, isColumn: true, expression };
+  }
+  for (const { action, second = '', source } of accesses) {
+    const name = action === ACTION.FUNCTION ? FUNCTIONS.get(foldCase(second)) : undefined;
+    // SQLite may also report the defaults of a table that only a foreign key changes.
+    if (name !== undefined && (source !== undefined || callsTimestamp(sql)))
+      return { name, isColumn: false, expression: name };
+  }
+  return undefined;
 }
 
 /** Returns what the authorizer is asked about a statement, except for Quorate's own tables and triggers. */
-function accessesOf(connection: CompilingConnection, sql: string): AuthorizerRequest[] {
+export function accessesOf(connection: CompilingConnection, sql: string): AuthorizerRequest[] {
   const accesses: AuthorizerRequest[] = [];
   const { onAccess } = connection;
   connection.onAccess = (access): void => {
@@ -81,7 +86,7 @@ function accessesOf(connection: CompilingConnection, sql: string): AuthorizerReq
   }
 }
 
-function tablesOf(accesses: readonly AuthorizerRequest[]): Iterable<UsedTable> {
+export function tablesOf(accesses: readonly AuthorizerRequest[]): UsedTable[] {
   const tables = new Map<string, UsedTable>();
   for (const { action, first: name, second: column, schema } of accesses) {
     if (!TABLE_ACTIONS.has(action) || name === undefined || schema === undefined) continue;
@@ -91,36 +96,28 @@ function tablesOf(accesses: readonly AuthorizerRequest[]): Iterable<UsedTable> {
     table.isInserted ||= action === ACTION.INSERT;
     tables.set(key, table);
   }
-  return tables.values();
+  return [...tables.values()];
 }
 
 /**
  * Returns a column whose default is a timestamp. A table of which only keys are used does not count, since the
  * authorizer also reports what foreign keys check and change.
  */
-function usedTimestampColumn(connection: Execution, table: UsedTable): string | undefined {
-  const timestamps = ask(connection, DEFAULTS, table)
-    .map((row): [column: string, expression: string] => JSON.parse(row))
-    .filter(([, expression]) => callsTimestamp(expression))
-    .map(([column]) => column);
+function usedTimestampColumn(connection: Execution, table: UsedTable): Default | undefined {
+  const { name, schema } = table;
+  const timestamps = ask(connection, DEFAULTS, name, schema)
+    .map((row): Default => JSON.parse(row))
+    .filter(([, expression]) => callsTimestamp(expression));
   if (timestamps.length === 0) return undefined;
   const isUsed = (column: string): boolean => table.columns.has(column);
-  const used = timestamps.find(isUsed);
+  const used = timestamps.find(([column]) => isUsed(column));
   if (used !== undefined) return used;
-  return table.isInserted || ask(connection, DATA_COLUMNS, table).some(isUsed)
+  return table.isInserted || ask(connection, DATA_COLUMNS, name, schema).some(isUsed)
     ? timestamps[0]
     : undefined;
 }
 
-function callsTimestamp(sql: string): boolean {
+export function callsTimestamp(sql: string): boolean {
   const words = wordsOf(sql);
   return find(words, ['current_timestamp']) >= 0 || find(words, ['datetime', '(']) >= 0;
-}
-
-function ask(connection: Execution, query: string, { name, schema }: UsedTable): string[] {
-  try {
-    return connection.file.unchecked(() => NestedQuery.texts(connection, query, name, schema));
-  } catch (error) {
-    throw error instanceof SqlError ? connection.errorOf(error.code) : error;
-  }
 }

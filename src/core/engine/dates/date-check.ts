@@ -1,0 +1,102 @@
+import { QuorateError, SQLITE } from '../../../common/base/index.ts';
+import {
+  foldCase,
+  hasExpandedYear,
+  isBoundDate,
+  quoteText,
+  wordsOf,
+} from '../../../common/sql/index.ts';
+import { ACTION, type AuthorizerRequest } from '../authorizer.ts';
+import type { Execution } from '../execution.ts';
+import { outlineOf, parameterNumbers } from './clauses.ts';
+import { convertedParameters, DATE_FUNCTIONS, DATE_KEYWORDS } from './date-functions.ts';
+import { timesMet } from './parameter-flow.ts';
+import { SchemaTimes } from './schema-times.ts';
+import {
+  accessesOf,
+  type CompilingConnection,
+  tablesOf,
+  timestampSourceIn,
+} from './sqlite-timestamps.ts';
+import { formatOf, type TimeSource } from './time-formats.ts';
+
+/** Which parameters of a statement must not be a `Date` whose format the application has not chosen (E17). */
+export interface DateRisks {
+  /** The time of another format with which a parameter is compared or stored, by the parameter's number. */
+  readonly met: ReadonlyMap<number, TimeSource>;
+  /** Where the statement gets SQLite's own timestamps from. Then any parameter is at risk, unless it is `converted`. */
+  readonly timestamps: TimeSource | undefined;
+  /** The parameters that only date functions read. */
+  readonly converted: ReadonlySet<number>;
+}
+
+/**
+ * Returns the risks of a statement; null if it has none. Compiles the statement once more, so that statements without a
+ * `Date` pay nothing. Throws SQLite's errors.
+ */
+export function dateRisksOf(connection: CompilingConnection, sql: string): DateRisks | null {
+  const accesses = accessesOf(connection, sql);
+  const schema = new SchemaTimes(connection);
+  const timestamps = timestampSourceIn(connection, sql, accesses);
+  if (timestamps === undefined && !mayUseTimes(accesses, schema)) return null;
+  const words = wordsOf(sql);
+  const numbers = parameterNumbers(sql, words);
+  const met = timesMet(outlineOf(words, numbers), schema);
+  return withRisks({ met, timestamps, converted: convertedParameters(words, numbers) });
+}
+
+/** Returns the risks for a release whose own schema does not give the statement SQLite's timestamps. */
+export function withoutTimestamps(risks: DateRisks): DateRisks | null {
+  return withRisks({ ...risks, timestamps: undefined });
+}
+
+function withRisks(risks: DateRisks): DateRisks | null {
+  return risks.met.size > 0 || risks.timestamps !== undefined ? risks : null;
+}
+
+function mayUseTimes(accesses: readonly AuthorizerRequest[], schema: SchemaTimes): boolean {
+  const callsDateFunction = accesses.some(({ action, second = '' }) => {
+    const name = foldCase(second);
+    return action === ACTION.FUNCTION && (DATE_FUNCTIONS.has(name) || DATE_KEYWORDS.has(name));
+  });
+  const mayHaveTimes = ({ name }: { readonly name: string }): boolean =>
+    schema.columnsOf(name).some(({ source, formula }) => (source ?? formula) !== undefined);
+  return callsDateFunction || tablesOf(accesses).some(mayHaveTimes);
+}
+
+/** Throws PARAMETERS if the value of a parameter is a `Date` that is at risk. */
+export function checkDate(
+  connection: Execution,
+  { met, timestamps, converted }: DateRisks,
+  parameter: number,
+  value: string,
+): void {
+  const source = met.get(parameter) ?? timestamps;
+  if (source === undefined || !isBoundDate(value)) return;
+  if (!converted.has(parameter)) throw refusal(adviceFor(connection, parameter, source));
+  if (!hasExpandedYear(value)) return;
+  throw refusal(
+    `parameter ${parameter} is a Date for which SQLite's date functions would give NULL: pass one with a year from 0 to 9999`,
+  );
+}
+
+function adviceFor(connection: Execution, parameter: number, source: TimeSource): string {
+  const { name, isColumn } = source;
+  const { example, conversion } = formatOf(connection, source);
+  const shown = typeof example === 'string' ? quoteText(example) : example;
+  const origin = isColumn ? `the default of ${name}` : name;
+  const purpose = `To compare it with ${name}${isColumn ? ' or to store it there' : ''}`;
+  const remedy =
+    conversion === undefined
+      ? 'pass a value in that format instead'
+      : `write ${conversion} in place of its placeholder. That conversion is only for values of this format`;
+  return (
+    `parameter ${parameter} is a Date, which is bound as an ISO string, but the statement also uses times of another format (${origin}${shown === undefined ? '' : `, such as ${shown}`}), and comparing the two gives wrong results. ` +
+    "If the values that the Date is compared or stored with are ISO strings, such as earlier Dates, keep their format: set dates: 'iso' for this call, or in openDatabase for all calls. " +
+    `${purpose}, ${remedy}`
+  );
+}
+
+function refusal(message: string): QuorateError {
+  return new QuorateError('PARAMETERS', message, { rawCode: SQLITE.RANGE });
+}

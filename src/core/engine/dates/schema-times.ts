@@ -1,0 +1,75 @@
+import { foldCase, wordsOf } from '../../../common/sql/index.ts';
+import type { Execution } from '../execution.ts';
+import { NestedQuery, SqlError } from '../nested-query.ts';
+import { inside, itemsOf, keywordOf, nameOf, outlineOf, type Part } from './clauses.ts';
+import type { Schema, TableColumn } from './parameter-flow.ts';
+import { givesOtherTime } from './time-formats.ts';
+
+/** The hidden columns of virtual tables are left out, as `*` and INSERT do. */
+const COLUMNS = `select json_array(name, type, ifnull(dflt_value, ''), hidden)
+  from pragma_table_xinfo(?1) where hidden <> 1`;
+/** The declared types that have no numeric affinity. */
+const KEEPS_STRINGS = /^(?:any)?$|char|clob|text|blob/i;
+
+type ColumnRow = [name: string, type: string, expression: string, isGenerated: number];
+
+/** Looks up the tables and views of one statement, and which of their columns have times in another format. */
+export class SchemaTimes implements Schema {
+  readonly #connection: Execution;
+  readonly #tables = new Map<string, readonly TableColumn[]>();
+  readonly #expressions = new Map<string, boolean>();
+
+  constructor(connection: Execution) {
+    this.#connection = connection;
+  }
+
+  columnsOf(table: string): readonly TableColumn[] {
+    return this.#tables.getOrInsertComputed(foldCase(table), () =>
+      ask(this.#connection, COLUMNS, table).map((row): TableColumn => {
+        const [column, type, expression, isGenerated]: ColumnRow = JSON.parse(row);
+        const name = foldCase(column);
+        const storesNumbers = !KEEPS_STRINGS.test(type);
+        const source = { name: `${table}.${column}`, isColumn: true, expression, storesNumbers };
+        return {
+          name,
+          source: this.givesOtherTime(expression) ? source : undefined,
+          formula: isGenerated ? this.#formulaOf(table, name) : undefined,
+        };
+      }),
+    );
+  }
+
+  viewOf(name: string): readonly Part[] | undefined {
+    return this.#definitionOf('view', name);
+  }
+
+  givesOtherTime(expression: string): boolean {
+    return this.#expressions.getOrInsertComputed(expression, () =>
+      givesOtherTime(this.#connection, expression),
+    );
+  }
+
+  #formulaOf(table: string, column: string): readonly Part[] {
+    const body = this.#definitionOf('table', table)?.find(({ kind }) => kind === 'group');
+    const parts = itemsOf(inside(body)).find(([name]) => nameOf(name) === column) ?? [];
+    return inside(parts.find((_, at) => keywordOf(parts[at - 1]) === 'as'));
+  }
+
+  #definitionOf(type: 'table' | 'view', name: string): readonly Part[] | undefined {
+    for (const schema of this.#connection.mayHaveTemporaryObjects ? ['temp', 'main'] : ['main']) {
+      const query = `select sql from ${schema}.sqlite_schema where type = ?1 and name = ?2 collate nocase`;
+      const [sql] = ask(this.#connection, query, type, name);
+      if (sql !== undefined) return outlineOf(wordsOf(sql));
+    }
+    return undefined;
+  }
+}
+
+/** Runs a query about the schema past the authorizer, and returns its first column. Throws SQLite's errors. */
+export function ask(connection: Execution, query: string, ...values: string[]): string[] {
+  try {
+    return connection.file.unchecked(() => NestedQuery.texts(connection, query, ...values));
+  } catch (error) {
+    throw error instanceof SqlError ? connection.errorOf(error.code) : error;
+  }
+}
