@@ -36,6 +36,8 @@ export {
   type Readiness,
   type Role,
   type TableName,
+  type TemporalInstant,
+  type TemporalPlainDate,
   type Term,
   type TextKeyTable,
   type Value,

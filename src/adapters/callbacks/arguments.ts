@@ -1,4 +1,11 @@
-import { copyOfBytes, isArrayBuffer, isDate, isRegExp } from '../../common/base/index.ts';
+import {
+  copyOfBytes,
+  fromTemporal,
+  isArrayBuffer,
+  isDate,
+  isRegExp,
+  isTemporal,
+} from '../../common/base/index.ts';
 import { placeholdersOf } from '../../common/sql/index.ts';
 import { mapParameters, type Parameters } from '../connection/index.ts';
 
@@ -77,9 +84,15 @@ function mayHaveLaterValues(sql: string, first: object, given: readonly unknown[
   return lacksValues || (Array.isArray(first) && fitOneByOne);
 }
 
-/** Whether a value is an object or a function, and no date, regular expression or blob. */
+/** Whether a value is an object or a function, and no date, Temporal value, regular expression or blob. */
 export function isOtherObject(value: unknown): value is object {
-  return Object(value) === value && !isDate(value) && !isRegExp(value) && !isBinary(value);
+  return (
+    Object(value) === value &&
+    !isDate(value) &&
+    !isTemporal(value) &&
+    !isRegExp(value) &&
+    !isBinary(value)
+  );
 }
 
 /** The package also binds the properties that an object inherits. */
@@ -91,7 +104,8 @@ function listed(values: object): Parameters {
 }
 
 /** Quorate's client would store a Date as text. */
-export function dateAsMilliseconds(value: unknown): unknown {
+export function dateAsMilliseconds(given: unknown): unknown {
+  const value = fromTemporal(given);
   return isDate(value) ? value.getTime() : value;
 }
 
@@ -100,7 +114,7 @@ function converted(value: unknown): unknown {
   if (isDate(value)) return Number.isNaN(value.getTime()) ? null : new Date(value);
   if (isRegExp(value)) return String(value);
   if (Number.isNaN(value)) return null;
-  return isBinary(value) ? copyOfBytes(value) : value;
+  return isBinary(value) ? copyOfBytes(value) : fromTemporal(value);
 }
 
 function isBinary(value: unknown): value is ArrayBuffer | ArrayBufferView {

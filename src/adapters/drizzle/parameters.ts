@@ -1,6 +1,6 @@
 // Drizzle converts each `Date` whose column it knows, so one that is left among the parameters has no known format.
 import { Column, is, isSQLWrapper, type SQL, StringChunk, Subquery } from 'drizzle-orm';
-import { isDate, RefusedValue } from '../../common/base/index.ts';
+import { fromTemporal, isDate, RefusedValue } from '../../common/base/index.ts';
 import { foldCase } from '../../common/sql/index.ts';
 
 /** The internal of Drizzle that builds every query's SQL and parameters. Each database has its own. */
@@ -9,7 +9,7 @@ export interface Dialect {
 }
 
 const DATE_WITHOUT_COLUMN =
-  'a Date in a sql template or a placeholder has no column that says how to store it: write sql.param(date, column), or sql.param(placeholder, column)';
+  'a Date in a sql template or a placeholder has no column that says how to store it: write sql.param(date, column), or sql.param(placeholder, column). For a Temporal.Instant, the date is new Date(instant.epochMilliseconds)';
 
 const COMPARISONS: ReadonlySet<string> = new Set(
   '<,<=,>,>=,=,==,!=,<>,between,not between'.split(','),
@@ -21,14 +21,15 @@ const COMPARISONS: ReadonlySet<string> = new Set(
  * only in a query that compares one with an integer column, for which a string cannot be right.
  */
 export function adaptDates(dialect: Dialect, strictDates: boolean): void {
-  const converted = (value: unknown): unknown => {
+  const converted = (given: unknown): unknown => {
+    const value = fromTemporal(given);
     if (!isDate(value)) return value;
     return strictDates ? new RefusedValue(DATE_WITHOUT_COLUMN) : value.getTime();
   };
   const sqlToQuery = dialect.sqlToQuery.bind(dialect);
   dialect.sqlToQuery = (source, ...rest) => {
     const query = sqlToQuery(source, ...rest);
-    if (query.params.some(isDate) && (strictDates || comparesDateWithInteger(source)))
+    if (query.params.some(isTime) && (strictDates || comparesDateWithInteger(source)))
       query.params = query.params.map(converted);
     return query;
   };
@@ -43,12 +44,16 @@ function comparesDateWithInteger(part: unknown): boolean {
     if (!is(chunk, StringChunk)) return comparesDateWithInteger(chunk);
     const operands = [chunks[at - 1], chunks[at + 1]];
     return (
-      operands.some(isDate) &&
+      operands.some(isTime) &&
       operands.some((operand) => is(operand, Column) && operand.getSQLType() === 'integer') &&
       // The value is a string in Drizzle 1.0, and an array of one in 0.45.
       COMPARISONS.has(foldCase(String(chunk.value).trim()))
     );
   });
+}
+
+function isTime(value: unknown): boolean {
+  return isDate(fromTemporal(value));
 }
 
 function chunksOf(part: unknown): readonly unknown[] {
@@ -60,6 +65,6 @@ function chunksOf(part: unknown): readonly unknown[] {
 
 /** A placeholder gets its value after the query was built, so that value is not marked. */
 export function refuseDates(args: object): void {
-  if (!Object.values(args).some((arg) => arg instanceof RefusedValue || isDate(arg))) return;
+  if (!Object.values(args).some((arg) => arg instanceof RefusedValue || isTime(arg))) return;
   throw new TypeError(DATE_WITHOUT_COLUMN);
 }

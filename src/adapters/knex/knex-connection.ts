@@ -59,7 +59,7 @@ export class KnexConnection extends AdapterConnection implements StatementHost {
 
   override async *stream<R>(sql: string, bindings: Parameters): AsyncGenerator<R, undefined> {
     try {
-      yield* super.stream<R>(sql, bindings);
+      yield* super.stream<R>(sql, mapParameters(bindings, dateAsMilliseconds));
     } catch (error) {
       throw knexError(error);
     }

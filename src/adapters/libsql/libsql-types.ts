@@ -1,9 +1,12 @@
+import type { TemporalInstant, TemporalPlainDate } from '../../common/base/public.ts';
+
 /** JavaScript type of integers in results. With 'number', the default, an integer beyond 2^53 throws RangeError. */
 export type IntMode = 'number' | 'bigint' | 'string';
 export type TransactionMode = 'write' | 'read' | 'deferred';
 export type Value = null | string | number | bigint | ArrayBuffer;
-/** A `Date` is stored as its milliseconds since 1970. */
-export type InValue = Value | boolean | Uint8Array | Float32Array | Date;
+/** A `Date` or a `Temporal.Instant` is stored as its milliseconds since 1970, and a `Temporal.PlainDate` as `2027-03-01`. */
+export type InValue =
+  Value | boolean | Uint8Array | Float32Array | Date | TemporalInstant | TemporalPlainDate;
 /** Statement parameters, by position or by name. A name may omit the placeholder's prefix (`:`, `@` or `$`). */
 export type InArgs = InValue[] | Record<string, InValue>;
 export type InStatement = { sql: string; args?: InArgs } | string;

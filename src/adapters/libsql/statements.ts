@@ -1,6 +1,13 @@
 import { ExactValues } from '../../client/index.ts';
 import type { Args, InValue as QuorateValue } from '../../client/public.ts';
-import { copyOfBytes, isBlobParameter, isDate, isInt64 } from '../../common/base/index.ts';
+import {
+  copyOfBytes,
+  fromTemporal,
+  isBlobParameter,
+  isDate,
+  isInt64,
+  isTemporal,
+} from '../../common/base/index.ts';
 import { parameterNames } from '../../common/sql/index.ts';
 import { inOrderOfAppearance, inOwnTimeZone } from '../connection/index.ts';
 import type { InArgs, InStatement, IntMode, InValue, ResultSet } from './libsql-types.ts';
@@ -54,6 +61,9 @@ export function toStatement(
 function withArgs(rules: ValueRules, sql: string, args: InArgs | undefined): Statement {
   // The client explains what is wrong with such a statement.
   if (typeof sql !== 'string') return { sql };
+  // It would be taken for named parameters.
+  if (isTemporal(args))
+    throw new TypeError('SQL parameters must be in an array, even a single value');
   rules.checkArguments?.(args ?? []);
   if (rules.driverDefaults)
     return { sql, args: inOwnTimeZone(libsqlArguments(sql, args ?? [], rules.intMode)) };
@@ -86,7 +96,8 @@ function byBareName(args: Readonly<Record<string, InValue>>): Map<string, Quorat
   return values;
 }
 
-function toValue(value: InValue): QuorateValue {
+function toValue(given: InValue): QuorateValue {
+  const value = fromTemporal(given);
   if (isDate(value)) return toValue(value.valueOf());
   if (isBlobParameter(value)) return copyOfBytes(value);
   if (typeof value === 'number' && !Number.isFinite(value)) {

@@ -1,6 +1,6 @@
 import { ExactValues, hasHiddenRowid } from '../../client/index.ts';
 import type { ResultSet } from '../../client/public.ts';
-import { isDate } from '../../common/base/index.ts';
+import { fromTemporal, isDate } from '../../common/base/index.ts';
 import type { Value } from '../../common/base/public.ts';
 import { asNumber, boundArguments, rowArrays } from '../connection/index.ts';
 import { COLUMN_TYPES, type ColumnType, type SqlQuery, type SqlResultSet } from './prisma-types.ts';
@@ -116,7 +116,8 @@ function toArgument(value: unknown, type: string | undefined, dates: TimestampFo
         return toTimestamp(new Date(value), dates);
     }
   }
-  return isDate(value) ? toTimestamp(value, dates) : value;
+  const date = fromTemporal(value);
+  return isDate(date) ? toTimestamp(date, dates) : value;
 }
 
 /** Writes dates like Prisma's other SQLite adapters, so that they can be compared with existing ones. */

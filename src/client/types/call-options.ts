@@ -28,8 +28,8 @@ export interface CallOptions {
   /** Type of integers in results. Default 'auto'. */
   readonly integers?: Integers | undefined;
   /**
-   * Format in which a `Date` parameter is bound: 'sqlite' can be compared with CURRENT_TIMESTAMP. If unset, it is 'iso', but
-   * a statement that uses CURRENT_TIMESTAMP or `datetime()`, also as a table's default, refuses a `Date`.
+   * Format in which a `Date` or a `Temporal.Instant` is bound, for every table: 'sqlite' can be compared with
+   * CURRENT_TIMESTAMP. If unset, it is 'iso', but a statement refuses the value beside times of another format.
    */
   readonly dates?: DateFormat | undefined;
   /** Row format. Default 'indexed'. */

@@ -1,14 +1,22 @@
 // The public types of what a statement takes and returns: parameters, rows and results.
-import type { LogIndex, NodeId, Value } from '../../common/base/public.ts';
+import type {
+  LogIndex,
+  NodeId,
+  TemporalInstant,
+  TemporalPlainDate,
+  Value,
+} from '../../common/base/public.ts';
 
 /**
  * A value that can be bound to a parameter. Booleans become 1 and 0, buffers become blobs, and a `Float32Array` becomes
- * a vector blob. A `Date` becomes a string in the format that the option `dates` chooses.
+ * a vector blob. A `Date` or a `Temporal.Instant` becomes a string in the format that the option `dates` chooses, and a
+ * `Temporal.PlainDate` one such as `2027-03-01`.
  */
-export type InValue = Value | boolean | Date | ArrayBuffer | Float32Array;
+export type InValue =
+  Value | boolean | Date | TemporalInstant | TemporalPlainDate | ArrayBuffer | Float32Array;
 
 /**
- * How a `Date` parameter is bound, always in UTC. Strings of different formats do not compare by time.
+ * How a `Date` or a `Temporal.Instant` is bound, always in UTC. Strings of different formats do not compare by time.
  * - 'iso': `2026-12-20T09:00:00.000Z`
  * - 'sqlite': `2026-12-20 09:00:00`, like CURRENT_TIMESTAMP and datetime(). Milliseconds follow unless they are 0
  */

@@ -11,6 +11,7 @@ export type { RESULT_CODES } from './errors/result-codes.ts';
 export type { LogLevel, LogRecord } from './interfaces/log.ts';
 export type { Limits } from './limits.ts';
 export type { Readiness } from './readiness.ts';
+export type { TemporalInstant, TemporalPlainDate } from './temporal.ts';
 export type { Naming } from './text/naming.ts';
 // Not exported by the package, but the dashboard's page may import only this entry point, which runs in browsers.
 export { sizeText } from './text/size-text.ts';

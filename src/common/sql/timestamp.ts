@@ -1,4 +1,5 @@
-import { QuorateError } from '../base/index.ts';
+import { fromTemporal, isDate, QuorateError } from '../base/index.ts';
+import type { TemporalInstant } from '../base/public.ts';
 
 /** Length of an ISO timestamp up to the seconds, such as `2026-12-20T09:00:00`. */
 const SECONDS_LENGTH = 19;
@@ -13,12 +14,12 @@ export const NOW_MS = "cast((julianday('now') - 2440587.5) * 86400000 as integer
  * (outside of 0 to 9999).
  * @example db.query('select * from log where at >= ?', [timestamp(new Date(Date.now() - 3_600_000))]);
  */
-export function timestamp(date: Date): string {
-  const year = date.getUTCFullYear();
-  if (!(year >= 0 && year <= 9999)) {
+export function timestamp(time: Date | TemporalInstant): string {
+  const date = fromTemporal(time);
+  if (!isDate(date) || !(date.getUTCFullYear() >= 0 && date.getUTCFullYear() <= 9999)) {
     throw new QuorateError(
       'INVALID_ARGUMENT',
-      'a timestamp needs a valid Date with a year from 0 to 9999',
+      'a timestamp needs a valid Date or a Temporal.Instant, with a year from 0 to 9999',
     );
   }
   return date.toISOString().slice(0, SECONDS_LENGTH).replace('T', ' ');

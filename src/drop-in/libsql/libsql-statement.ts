@@ -1,7 +1,7 @@
 import { performance } from 'node:perf_hooks';
 import { types } from 'node:util';
 import type { ColumnOrigin } from '../../app/index.ts';
-import { copyOfBytes, isBytes, isInt64, type Value } from '../../common/base/index.ts';
+import { copyOfBytes, isBytes, isInt64, isTemporal, type Value } from '../../common/base/index.ts';
 import { classify } from '../../common/sql/index.ts';
 import { flatRows, toDriverValues } from '../better-sqlite3/row-makers.ts';
 import { NO_ROWS, parameterNames, type SyncConnection } from '../bridge/index.ts';
@@ -120,7 +120,8 @@ function withArrayBuffers(row: object): object {
 /** A single object has the values by name. Otherwise they go by position, also to parameters that have a name. */
 function boundValues(sql: string, args: readonly unknown[]): Value[] {
   const [first] = args;
-  const isNamed = args.length === 1 && typeof first === 'object' && !Array.isArray(first);
+  const isNamed =
+    args.length === 1 && typeof first === 'object' && !Array.isArray(first) && !isTemporal(first);
   if (!isNamed) return args.flat().map(toValue);
   return parameterNames(sql).map((name) => {
     if (name === undefined || first === null)
