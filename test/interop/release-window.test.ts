@@ -2,8 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, test } from 'vitest';
-import { connect } from '../../src/index.ts';
-import { caughtUp, lead, votersAmong } from '../support/processes/members.ts';
+import { caughtUp, lead } from '../support/processes/members.ts';
 import { eventually, freePort, NodeProcess, quorate } from '../support/processes/processes.ts';
 import { directoryForFile, directoryForTest } from '../support/temporary-directory.ts';
 import {
@@ -21,10 +20,11 @@ const REFUSAL =
   /runs Quorate 0\.8\.0 or older.* Go through 0\.9\.0.* restart all members together/s;
 const SLOW = { timeout: 120_000, interval: 250 };
 const running = new Set<NodeProcess>();
+let previous: BuiltRelease;
 let tooOld: BuiltRelease;
 
 beforeAll(async () => {
-  await buildRelease(PREVIOUS_RELEASE, join(root, 'previous'));
+  previous = await buildRelease(PREVIOUS_RELEASE, join(root, 'previous'));
   tooOld = await buildRelease(UNSUPPORTED_RELEASE, join(root, 'too-old'));
 }, 600_000);
 
@@ -49,14 +49,16 @@ class Hosts {
   static async running(program: string | undefined): Promise<Hosts> {
     const hosts = new Hosts(await Promise.all([0, 1, 2, 3].map(() => freePort())));
     for (const at of [0, 1, 2]) await hosts.restart(at, program);
-    await votersAmong(hosts.servers[0], 3);
     await using db = hosts.connect();
+    const roles = async () => (await db.cluster.members()).map(({ role }) => role);
+    await expect.poll(roles, SLOW).toEqual(['voter', 'voter', 'voter']);
     await db.executeMultiple('create table note (n); insert into note values (1)');
     return hosts;
   }
 
+  /** Only a client of the previous release works with all three releases. */
   connect() {
-    return connect({ servers: this.servers.slice(0, 3), database: 'app', timeoutMs: 120_000 });
+    return previous.library.connect({ servers: this.servers.slice(0, 3), database: 'app', timeoutMs: 120_000 });
   }
 
   async restart(at: number, program: string | undefined, ...flags: string[]): Promise<void> {
