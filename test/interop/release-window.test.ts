@@ -58,7 +58,11 @@ class Hosts {
 
   /** Only a client of the previous release works with all three releases. */
   connect() {
-    return previous.library.connect({ servers: this.servers.slice(0, 3), database: 'app', timeoutMs: 120_000 });
+    return previous.library.connect({
+      servers: this.servers.slice(0, 3),
+      database: 'app',
+      timeoutMs: 120_000,
+    });
   }
 
   async restart(at: number, program: string | undefined, ...flags: string[]): Promise<void> {
@@ -151,10 +155,11 @@ test('all members can be restarted together, and a stray older one then only cou
   await hosts.expectHealthy();
 
   await hosts.restart(3, TOO_OLD, '--replica');
-  await expect.poll(() => hosts.nodes[3].output, SLOW).toContain('runs an older release');
+  await expect.poll(() => hosts.nodes[3].output, SLOW).toContain('this replica is cut off');
   await using oldClient = tooOld.library.connect({
     servers: hosts.servers.slice(0, 3),
     database: 'app',
+    timeoutMs: 5_000,
   });
   await expect(oldClient.execute('delete from note')).rejects.toThrow(
     'the client runs Quorate 0.8.0 or older',

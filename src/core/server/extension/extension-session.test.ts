@@ -100,11 +100,10 @@ describe('Hello', () => {
     expect(at.ended).toBeDefined();
   });
 
-  test('refuses a peer that tells no release, in an answer that it can decode', () => {
+  test('refuses a peer that tells no release, in place of the answer', () => {
     const at = SessionHarness.open({}, '');
     at.ask({ ...HELLO, release: undefined });
     expect(at.answers()).toMatchObject([
-      { type: 'hello', messageBytes: undefined, release: undefined },
       { code: 'RELEASE_UNSUPPORTED', message: expect.stringContaining('0.8.0 or older') },
     ]);
     expect(at.ended).toBeDefined();
