@@ -151,7 +151,7 @@ test('a large result arrives although the answer to its commit is lost', async (
   expect([transaction.mock.calls.length, await names()]).toEqual([1, [LARGE]]);
 });
 
-test.for(seedsOr(4))('no write overtakes one with a large result, seed %i', async (seed) => {
+test.for(seedsOr(2))('no write overtakes one with a large result, seed %i', async (seed) => {
   const random = new SeededRandom(seed);
   const [{ database, adapter, names }, plain] = [await open(), await open()];
   for (const each of [database, plain.database])

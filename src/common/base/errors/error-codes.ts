@@ -116,7 +116,8 @@ export type KnownErrorCode =
   // The database name is invalid. A name has 1 to 255 characters from `A-Z a-z 0-9 . _ -`, does not start with a dot,
   // and does not end in `-wal` or `-journal`. A copy cannot replace Quorate's own databases. The message gives any
   // other reason. The library refuses a name of the wrong length with `INVALID_ARGUMENT` instead. On the HTTP
-  // port, the URL may also lack the name, or the slash after it.
+  // port, the URL may also lack the name, or the slash after it, or
+  // [disagree with a header or the host name](docs/build/http.md#choosing-a-database).
   | 'DATABASE_NAME'
   // The database does not exist, has not been replicated to this node yet, or was deleted while you were using it. A
   // database is created with its first table. `db.local` also reports this code on a spare, which has no data.
