@@ -9,7 +9,7 @@ const ROLL_BACK = 'ROLLBACK TO quorate_statement';
 /**
  * A savepoint around one statement of an open transaction, so that the statement can be undone however it fails (M21).
  * SQLite by itself keeps a statement journal only if a constraint or a function may abort the statement. After other
- * errors, such as a type that a STRICT table refuses or a value that is too long, the rows written so far stay.
+ * errors, it may leave the rows written so far.
  *
  * The methods leave the connection's counters alone. If one fails, it rolls the whole transaction back and throws.
  */
