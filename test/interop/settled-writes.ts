@@ -25,10 +25,10 @@ export async function expectSettledWrites(database: Database): Promise<void> {
   expect(await client.execute(insert('e'))).toMatchObject({ rowsAffected: 1, lastInsertRowid: 5n });
   expect(await database.query('select count(*) as n from settled')).toEqual([{ n: 5 }]);
 
-  // Later writes do not overtake one whose result is large.
+  // Later writes do not overtake one whose result is large. C dqlite 1.11 has no RETURNING.
   const large = 'x'.repeat(100_000);
-  const [{ rows }] = await Promise.all([
-    client.execute({ sql: `${INSERT} returning id, name`, args: [large] }),
+  const [[, { rows }]] = await Promise.all([
+    client.batch([insert(large), 'select id, name from settled order by id desc limit 1'], 'write'),
     client.execute(insert('f')),
   ]);
   expect([rows[0].id, rows[0].name]).toEqual([6, large]);
