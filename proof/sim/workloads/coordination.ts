@@ -1,5 +1,5 @@
 import type { Database, Job } from '../../../src/client/index.ts';
-import { codeOf, QuorateError, randomBelow } from '../../../src/common/base/index.ts';
+import { QuorateError, randomBelow } from '../../../src/common/base/index.ts';
 import { ROW_LOG } from '../../../src/common/sql/index.ts';
 import {
   checkChanges,
@@ -16,9 +16,6 @@ import { type Actor, CALL_MS, type Workload } from './workload.ts';
 
 /** Number of newest keys whose writes are repeated. */
 const KEYS_AGAIN = 5;
-/** Every so many keys, the result is too large to be stored with its key. */
-const LARGE_EVERY = 4;
-const LARGE_BYTES = 10_000;
 const TABLE = 'turn';
 /**
  * Number of different items, so that the same ones change again and again, and how many change at a time. Their texts
@@ -50,8 +47,6 @@ export class Coordination implements Workload {
     CREATE TABLE IF NOT EXISTS item (id INTEGER PRIMARY KEY, name INTEGER UNIQUE, text);`;
   acknowledged = 0;
   #lastKey = 0;
-  /** The keys that more than one call has sent. */
-  readonly #repeated = new Set<number>();
   readonly #answers: KeyedAnswer[] = [];
   readonly #turns: number[] = [];
   readonly #told = new Map<number, ToldChange[]>();
@@ -78,17 +73,9 @@ export class Coordination implements Workload {
     const key = isNew
       ? ++this.#lastKey
       : Math.max(1, this.#lastKey - randomBelow(random, KEYS_AGAIN));
-    const isLarge = key % LARGE_EVERY === 0;
-    const sql = `INSERT INTO paid VALUES (?) RETURNING random() AS answer, zeroblob(${isLarge ? LARGE_BYTES : 0})`;
+    const sql = 'INSERT INTO paid VALUES (?) RETURNING random() AS answer';
     const options = { key: `payment ${key}`, timeoutMs: CALL_MS };
-    if (!isNew) this.#repeated.add(key);
-    const row = await database.first(sql, [key], options).catch((error: unknown) => {
-      // Only the call that has committed a large result has it.
-      if (isLarge && this.#repeated.has(key) && codeOf(error) === 'RESULT_TOO_LARGE')
-        return undefined;
-      throw error;
-    });
-    if (row === undefined) return;
+    const row = await database.first(sql, [key], options);
     this.acknowledged++;
     this.#answers.push({ key, answer: String(row?.answer) });
   }

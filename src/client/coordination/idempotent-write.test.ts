@@ -155,38 +155,3 @@ test('a write that is repeated after its lock was lost does not deny its first a
     expect(failure).toMatchObject({ code: 'LOCK_LOST', outcome: 'unknown', retryable: false });
     expect(await other.query('select id from paid')).toHaveLength(1);
   }));
-
-test('a result that is out of proportion to the change reaches only the call that made it', () =>
-  story(87, async (world) => {
-    const [one, two] = [world.client('a').database('app'), world.client('b').database('app')];
-    await one.execute(TABLE);
-    const note = 'x'.repeat(50_000);
-    const repeated = async (sql: string, args: string[] = []) => {
-      const first = await one.query(sql, args, { key: sql });
-      expect(await two.query(sql, args, { key: sql })).toEqual(first);
-    };
-    await repeated('insert into paid (amount, note) values (0, ?) returning *', [note]);
-
-    // The answer to the COMMIT is lost.
-    const transaction = one.transaction.bind(one);
-    vi.spyOn(one, 'transaction').mockImplementationOnce(async (...args) => {
-      await transaction(...args);
-      throw outcomeUnknown(new Error('reset'));
-    });
-    const count = 'update paid set amount = amount + 1 returning amount, note';
-    expect(await one.query(count, [], { key: 'count' })).toEqual([{ amount: 1, note }]);
-    const stored = "select length(answer) as n from __quorate_key where key = 'count'";
-    expect((await one.first(stored))?.n).toBeLessThan(100);
-    await expect(two.query(count, [], { key: 'count' })).rejects.toMatchObject({
-      code: 'RESULT_TOO_LARGE',
-      outcome: 'committed',
-      retryable: false,
-    });
-    const other = two.query('delete from paid', [], { key: 'count' });
-    await expect(other).rejects.toMatchObject({ code: 'KEY_REUSED' });
-
-    // The error's advice.
-    expect(await two.query('select amount from paid')).toEqual([{ amount: 1 }]);
-    await repeated('update paid set amount = amount + 1 returning amount');
-    await repeated('delete from paid returning *');
-  }));

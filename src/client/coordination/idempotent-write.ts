@@ -1,4 +1,4 @@
-import { QuorateError, type Random, randomId, type Value } from '../../common/base/index.ts';
+import { QuorateError, type Value } from '../../common/base/index.ts';
 import { digestOf } from '../../common/migration-rules/index.ts';
 import { classify, NOW_MS } from '../../common/sql/index.ts';
 import { NO_RESULT, type StatementResult } from '../../common/wire/index.ts';
@@ -18,7 +18,6 @@ import type {
   Transactional,
 } from '../types/index.ts';
 import { CHECK_LOCK, isTransient, withTables } from './internal-tables.ts';
-import { keepsRows } from './kept-results.ts';
 import { type Packed, packValue, unpackValue } from './packed-value.ts';
 
 /** The newest `KEYS_MIN` idempotency keys are always kept, regardless of their age. At most `KEYS_MAX` are kept. */
@@ -37,11 +36,6 @@ const TABLES = [
     and (number <= new.number - ${KEYS_MAX} or (number <= new.number - ${KEYS_MIN} and at_ms < new.at_ms - ${KEY_RETENTION_MS}));
   end`,
 ];
-/**
- * Follows the digest in `write` if the results were too large to keep. `answer` then names the attempt that has committed.
- * A client that does not know this reports KEY_REUSED, which also says that the write has taken effect.
- */
-const WITHOUT_RESULTS = ' without results';
 const FIND_KEY = 'select write, answer from __quorate_key where key = ?';
 const STORE_KEY = `insert into __quorate_key (key, write, answer, at_ms) values (?, ?, ?, ${NOW_MS})`;
 /** Stores an idempotency key with its write's `changes()` and `last_insert_rowid()`, as the JSON of `StoredResult`. */
@@ -72,24 +66,10 @@ interface WriteResults {
   readonly executedBy: ResultSet['executedBy'];
 }
 
-/** A write, as its attempts in a transaction need it. */
-interface KeyedWrite {
-  readonly key: string;
-  readonly statements: readonly StatementText[];
-  /** The length of the statements and their values as JSON. */
-  readonly sentLength: number;
-  /** The first is stored. The other is what earlier builds have stored for the same write. */
-  readonly digests: readonly [string, string];
-  /** The results of this call's attempts that were too large to store, by the name of the attempt. */
-  readonly unstored: Map<string, readonly StoredResult[]>;
-  readonly random: Random;
-}
-
 /**
  * Runs a write at most once for its idempotency key. The result is stored with the key in the write's own transaction,
  * and later attempts return that result. So an attempt with an unknown outcome can be retried until the deadline of
- * `call`. Throws KEY_REUSED if the key was used for a different write, and RESULT_TOO_LARGE if another call has done this
- * write and kept its result to itself.
+ * `call`. Throws KEY_REUSED if the key was used for a different write.
  */
 export async function idempotentWrite(
   database: Transactional,
@@ -97,7 +77,6 @@ export async function idempotentWrite(
   texts: readonly StatementText[],
   call: Call,
   signal: AbortSignal | undefined,
-  random: Random,
 ): Promise<WriteResults> {
   if (typeof key !== 'string' || key === '' || key.length > KEY_LENGTH_MAX) {
     throw invalidArgument(
@@ -108,19 +87,14 @@ export async function idempotentWrite(
   // (`CHECK_LOCK`), since the lock's next holder repeats the same write with another lock token.
   const lockCheck = texts[0].sql === CHECK_LOCK ? texts[0] : undefined;
   const statements = lockCheck === undefined ? texts : texts.slice(1);
-  const sent = JSON.stringify(statements.map(packStatement));
-  const digests = [digestOf(sent), digestOf(JSON.stringify(texts.map(packInFirstForm)))] as const;
-  const write: KeyedWrite = {
-    key,
-    statements,
-    sentLength: sent.length,
-    digests,
-    unstored: new Map(),
-    random,
-  };
+  const write = digestOf(JSON.stringify(statements.map(packStatement)));
+  const earlier = digestOf(JSON.stringify(texts.map(packInFirstForm)));
   const inTransaction = async (tx: Transaction): Promise<WriteResults> => {
     if (lockCheck !== undefined) await tx.execute(statementOf(lockCheck));
-    return (await findStoredResults(tx, write)) ?? (await runAndStoreResults(tx, write));
+    return (
+      (await findStoredResults(tx, key, [write, earlier])) ??
+      (await runAndStoreResults(tx, key, write, statements))
+    );
   };
   // An idempotency key is usually new, so first send the write and the key as one batch, in one round trip. If that
   // fails, perhaps because the key exists, fall back to an interactive transaction that looks the key up.
@@ -131,7 +105,7 @@ export async function idempotentWrite(
     const options = { signal, timeoutMs: call.remainingMs, isInternal: true };
     const attempt = (): Promise<WriteResults> =>
       usesBatch
-        ? runAsBatch(database, key, digests[0], texts[0], options)
+        ? runAsBatch(database, key, write, texts[0], options)
         : database.transaction(inTransaction, options);
     try {
       const { results, executedBy } = await withTables(database, TABLES, attempt);
@@ -143,7 +117,6 @@ export async function idempotentWrite(
       if (!(error instanceof QuorateError)) throw error;
       // If the key belongs to another write, no attempt of this one can commit.
       if (error.code === 'KEY_REUSED') throw error;
-      if (error.code === 'RESULT_TOO_LARGE' && error.outcome === 'committed') throw error;
       // A statement that has met a defect may have stopped its node, and must not reach the next one (M40).
       const triesLookup = usesBatch && error.code !== 'INTERNAL';
       if (!triesLookup && !isTransient(error)) throw errorOfAllAttempts(error, inDoubt);
@@ -168,21 +141,16 @@ async function runAsBatch(
   return { results: [pack(result)], executedBy: result.executedBy };
 }
 
-/** Returns the result stored for an idempotency key; undefined if the key is unused. Throws KEY_REUSED and RESULT_TOO_LARGE. */
+/** Returns the result stored for an idempotency key; undefined if the key is unused. Throws KEY_REUSED. */
 async function findStoredResults(
   transaction: Transaction,
-  { key, digests, unstored }: KeyedWrite,
+  key: string,
+  digests: readonly unknown[],
 ): Promise<WriteResults | undefined> {
   const { rows, executedBy } = await transaction.execute(FIND_KEY, [key], { rows: 'indexed' });
   if (rows.length === 0) return undefined;
   const [{ write, answer }] = rows;
-  if (digests.includes(String(write))) return { results: JSON.parse(String(answer)), executedBy };
-  if (write === digests[0] + WITHOUT_RESULTS) {
-    const results = unstored.get(String(answer));
-    if (results !== undefined) return { results, executedBy };
-    const text = `the write with the idempotency key ${key} has already taken effect, but its result was too large to keep. Do not send it again: read the rows with a query. To get a result on every retry, return only the columns that you need`;
-    throw new QuorateError('RESULT_TOO_LARGE', text, { outcome: 'committed' });
-  }
+  if (digests.includes(write)) return { results: JSON.parse(String(answer)), executedBy };
   const text = `the idempotency key ${key} was already used for a committed write with different statements or values. If this call is a retry, that write has taken effect, so do not send it again. Otherwise use a new key for each write`;
   throw new QuorateError('KEY_REUSED', text, { outcome: 'rolled-back' });
 }
@@ -193,7 +161,9 @@ async function findStoredResults(
  */
 async function runAndStoreResults(
   transaction: Transaction,
-  { key, statements: texts, sentLength, digests: [digest], unstored, random }: KeyedWrite,
+  key: string,
+  write: string,
+  texts: readonly StatementText[],
 ): Promise<WriteResults> {
   const options = { rows: 'indexed', integers: 'bigint' } as const;
   const statements = texts.map(statementOf);
@@ -201,21 +171,9 @@ async function runAndStoreResults(
     statements.length === 1
       ? [await transaction.execute(statements[0].sql, statements[0].args, options)]
       : await transaction.batch(statements, 'write', options);
-  const results = done.map(pack);
-  if (keepsRows(texts, sentLength, results)) {
-    const answer = JSON.stringify(results);
-    const { executedBy } = await transaction.execute(STORE_KEY, [key, digest, answer]);
-    return { results: JSON.parse(answer), executedBy };
-  }
-  // The rows have arrived before the commit, so this call has them even if the commit's answer is lost.
-  const attempt = randomId(random).toString(36);
-  unstored.set(attempt, results);
-  const { executedBy } = await transaction.execute(STORE_KEY, [
-    key,
-    digest + WITHOUT_RESULTS,
-    attempt,
-  ]);
-  return { results, executedBy };
+  const answer = JSON.stringify(done.map(pack));
+  const { executedBy } = await transaction.execute(STORE_KEY, [key, write, answer]);
+  return { results: JSON.parse(answer), executedBy };
 }
 
 function statementOf({ sql, parameters }: StatementText): { sql: string; args: Args } {

@@ -176,8 +176,7 @@ export type KnownErrorCode =
   | 'TX_TOO_LARGE'
   // The result of RETURNING, or of a query inside a write transaction, is larger than `bufferedResultBytes`. Read the
   // rows outside the transaction. Any query also fails with this code if one of its rows is larger than 128 MiB. The
-  // HTTP port also reports this code for a result that is too large for one response. With the outcome `'committed'`,
-  // it also says that a repeated write's result [was not kept with its idempotency key](docs/build/idempotency.md#large-results).
+  // HTTP port also reports this code for a result that is too large for one response.
   | 'RESULT_TOO_LARGE'
   // A read ran for longer than `transactionTotalMs` while other requests were waiting: use `stream()` or pass
   // `timeoutMs`. This code is also reported for a slow `db.local` query, and for a slow statement on a node that was
