@@ -154,8 +154,9 @@ test('all members can be restarted together, and a stray older one then only cou
   await caughtUp(hosts.servers[2]);
   await hosts.expectHealthy();
 
-  await hosts.restart(3, TOO_OLD, '--replica');
-  await expect.poll(() => hosts.nodes[3].output, SLOW).toContain('this replica is cut off');
+  // It never finishes starting, and is killed after the test.
+  hosts.restart(3, TOO_OLD, '--replica').catch(() => undefined);
+  await expect.poll(() => hosts.nodes[3]?.output, SLOW).toContain('this replica is cut off');
   await using oldClient = tooOld.library.connect({
     servers: hosts.servers.slice(0, 3),
     database: 'app',
