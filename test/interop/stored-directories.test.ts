@@ -56,7 +56,8 @@ async function expectDirectory(dir: string, count: number, options: Partial<Node
 async function expectRestored(count: number, ...source: readonly string[]): Promise<void> {
   const dir = join(directoryForTest('restored'), 'n1');
   await run('restore', '--address', STORED_ADDRESSES[0], '--dir', dir, ...source);
-  await expectDirectory(dir, count);
+  const encryptionKey = source.includes('--key-file') ? KEY : undefined;
+  await expectDirectory(dir, count, { encryptionKey });
 }
 
 describe.each([PLAIN, ENCRYPTED])('a killed node with $name data', (sample) => {
@@ -71,7 +72,8 @@ describe.each([PLAIN, ENCRYPTED])('a killed node with $name data', (sample) => {
     await expectDirectory(dir, ITEMS, { encryptionKey, threads: release === RELEASE_NAMES.at(-1) });
     if (sample === PLAIN) await expectRestored(ITEMS_IN_FILE, `app=${join(folder, 'app.sqlite')}`);
     if (!isSince(release, '0.1.0-build-2')) return;
-    await expectRestored(ITEMS, ...keyFlag('--backup-key-file'), join(folder, 'backups'));
+    const keys = [...keyFlag('--key-file'), ...keyFlag('--backup-key-file')];
+    await expectRestored(ITEMS, ...keys, join(folder, 'backups'));
   });
 });
 
