@@ -153,7 +153,7 @@ test('ready({ local: true }) on a member with an empty disk waits for its data, 
 test("start: 'bootstrap' is refused, since a node that has lost its disk would create a second cluster", async () => {
   const options = JSON.parse('{ "start": "bootstrap" }');
   await expect(startInProcess(newDirectory(), options)).rejects.toMatchObject({
-    code: 'OPTIONS',
+    code: 'INVALID_ARGUMENT',
     message: expect.stringMatching(/start.*auto.*wait/),
   });
 });
