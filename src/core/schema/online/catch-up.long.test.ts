@@ -64,6 +64,14 @@ describe('an online migration (ML5)', () => {
     expect(run.read(contentOf).integrity).toEqual(['ok']);
   });
 
+  it('notices that the zero in a REAL column has changed its sign', () => {
+    const run = new OnlineRun(`${table(1_500)} alter table t add r real default 0`, DROP);
+    run.finish(() => Number(run.answer.done) > 500);
+    run.write('update t set r = -0.0 where id = 1');
+    expect(run.finish()).toBe('applied');
+    expect(run.read((sql) => sql.rows('select r from t where id = 1'))).toEqual([[-0]]);
+  });
+
   it('says what is left in each stage, and keeps its progress under a new leader', () => {
     const run = new OnlineRun(table(3_000), INDEX);
     run.finish(() => Number(run.answer.done) > 1_000);
