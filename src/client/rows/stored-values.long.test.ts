@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startSingleDatabase } from '../../../test/support/single-database.ts';
 import type { InValue } from '../types/index.ts';
 
@@ -23,7 +23,7 @@ const VALUES: readonly [value: InValue, type: string, read?: unknown][] = [
   [2 ** 31, 'integer'],
   [-(2 ** 31) - 1, 'integer'],
   [2 ** 60, 'real'],
-  [-0, 'real'],
+  [-0, 'real', 0],
   [1.5, 'real'],
   [5e-324, 'real'],
   [Number.NEGATIVE_INFINITY, 'real'],
@@ -74,6 +74,21 @@ test.each(WAYS)('every value is read exactly as it was stored, %s', async (_, wr
   const rows = await at.db.query('select typeof(x) as type, x from t order by rowid');
   const expected = VALUES.map(([value, type, read = value]) => ({ type, x: read }));
   expect(rows.map(({ type, x }) => ({ type, x }))).toEqual(expected);
+});
+
+test.each(WAYS)('-0 is stored as 0 in a column of any type, %s', async (_, write) => {
+  await at.db.executeMultiple(`create table typed (n integer, d decimal, r real);
+    create table checked (n integer) strict;
+    create trigger copy after insert on t begin
+      insert into typed values (new.x, new.x, new.x); insert into checked values (new.x);
+    end`);
+  onTestFinished(() =>
+    at.db.executeMultiple('drop trigger copy; drop table typed; drop table checked'),
+  );
+  // A batch binds the rows after its first one in another way.
+  await write([Math.round(-0.2), -0, -0]);
+  const rows = await at.db.query('select typeof(n) || typeof(d) as types, n, d, r from typed');
+  expect(rows).toEqual(Array(3).fill({ types: 'integerinteger', n: 0, d: 0, r: 0 }));
 });
 
 const BUFFERS: readonly [kind: string, parameter: (bytes: Buffer<ArrayBuffer>) => InValue][] = [

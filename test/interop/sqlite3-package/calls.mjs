@@ -43,7 +43,6 @@ const NUMBERS = [
   -(2 ** 31) - 1,
   1.7e12,
   2 ** 53,
-  -0,
   new Date(5),
   new Date(1.7e12),
 ];

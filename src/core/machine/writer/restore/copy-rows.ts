@@ -40,6 +40,6 @@ function bindColumn(writing: Statement, reading: Statement, column: number): voi
   const asText = 2 * column + 1;
   const type = reading.type(column);
   if (type === COLUMN_TYPE.text) writing.bind(asText, reading.textBytes(column).slice());
-  else if (type === COLUMN_TYPE.float) writing.bindDouble(asText + 1, reading.double(column));
+  else if (type === COLUMN_TYPE.float) writing.bindStoredDouble(asText + 1, reading.double(column));
   else writing.bind(asText + 1, reading.value(column));
 }
