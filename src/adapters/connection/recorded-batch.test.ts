@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { AdapterDatabase } from '../../../dist/adapters/connection/index.js';
 import { databaseHandleOf } from '../../../dist/client/index.js';
 import { codeOf, randomBelow, SeededRandom } from '../../../dist/common/base/index.js';
-import { type Database, QuorateError, type ResultSet } from '../../../dist/index.js';
+import { connect, type Database, QuorateError, type ResultSet } from '../../../dist/index.js';
 import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
 import { seedsOr } from '../../../test/support/seeds.ts';
 
@@ -196,6 +196,19 @@ test('a write that waits behind a large one can be aborted, and holds up no othe
   await holder.commit();
   await Promise.all([large, last]);
   expect([transaction.mock.calls.length, await names()]).toEqual([2, ['b']]);
+});
+
+test('close lets running writes finish although one has a large result, and refuses new ones', async () => {
+  const { database: other, names } = await open();
+  const database = connect({ servers: [node.address], database: other.name });
+  const adapter = new AdapterDatabase(database, true);
+  const wanted = ['a', LARGE, 'b'];
+  const writes = Promise.all(wanted.map((name) => adapter.execute(INSERT, [name], {})));
+  const closed = database.close({ graceMs: 60_000 });
+  while (!databaseHandleOf(database).isClosing) await undefined;
+  await expect(adapter.execute(INSERT, ['late'], {})).rejects.toMatchObject({ code: 'CLOSED' });
+  await Promise.all([writes, closed]);
+  expect(await names()).toEqual(wanted);
 });
 
 test('errors name only statements of the application', async () => {

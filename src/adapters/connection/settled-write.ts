@@ -27,21 +27,25 @@ export function settledWrite<D extends object>(
 ): Promise<ResultSet<D>[]> {
   const { statements, options, isChecked } = write;
   const { order, large } = writesOf(database);
-  const { tracker } = databaseHandleOf(database).context;
+  const handle = databaseHandleOf(database);
+  const { tracker } = handle.context;
   const hasResults = !hasOnlyCounters(write);
   // C dqlite stores no results at all.
   const cannotStore = (): boolean =>
     tracker.leading?.protocol === 'plain' || large.areExpected(statements);
-  return order.run(database, {
-    options,
-    needsTransaction: () => isChecked || (hasResults && cannotStore()),
-    needsRound: () => hasResults && !lacksRounds(tracker.leading),
-    sendBatch: (round) => sendRecorded(database, on, write, round),
-    noteRefused: () => large.note(statements, true),
-    runTransaction: async (locked) => {
-      const results = await write.inTransaction(locked);
-      large.note(statements, areLarge(results));
-      return results;
-    },
-  });
+  return handle.writeInSteps((step) =>
+    order.run(database, {
+      options,
+      step,
+      needsTransaction: () => isChecked || (hasResults && cannotStore()),
+      needsRound: () => hasResults && !lacksRounds(tracker.leading),
+      sendBatch: (round) => step(() => sendRecorded(database, on, write, round)),
+      noteRefused: () => large.note(statements, true),
+      runTransaction: async (locked) => {
+        const results = await step(() => write.inTransaction(locked));
+        large.note(statements, areLarge(results));
+        return results;
+      },
+    }),
+  );
 }

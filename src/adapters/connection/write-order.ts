@@ -11,6 +11,8 @@ export const REFUSED = 'refused';
 /** A settled write outside a transaction, and the two ways to run it. */
 export interface OrderedWrite<T> {
   readonly options: CallOptions;
+  /** Calls `start` so that a closing database still admits the call which it begins. */
+  step<R>(start: () => R): R;
   /** Asked when it is the write's turn, since the answer may depend on the writes before it. */
   needsTransaction(): boolean;
   /** Whether the leader must check the size of the results. */
@@ -66,7 +68,7 @@ export class WriteOrder {
         this.#lineUp(place);
         try {
           // More answers may arrive before this continues, so ask again.
-          while (!isNext()) await waitUntil(isNext, place, database, write.options);
+          while (!isNext()) await waitUntil(isNext, place, database, write);
         } finally {
           this.#leave(place);
         }
@@ -139,15 +141,17 @@ function waitUntil(
   isNext: () => boolean,
   place: Place,
   database: Transactional<object>,
-  { signal, timeoutMs }: CallOptions,
+  { options: { signal, timeoutMs }, step }: OrderedWrite<unknown>,
 ): Promise<void> {
-  const waiting = databaseHandleOf(database).within({ signal, timeoutMs }, async (call) => {
-    while (!isNext()) {
-      const woken = Promise.withResolvers<void>();
-      place.wake = woken.resolve;
-      await call.waitFor(woken.promise, () => 'the request is queued behind earlier writes');
-    }
-  });
+  const waiting = step(() =>
+    databaseHandleOf(database).within({ signal, timeoutMs }, async (call) => {
+      while (!isNext()) {
+        const woken = Promise.withResolvers<void>();
+        place.wake = woken.resolve;
+        await call.waitFor(woken.promise, () => 'the request is queued behind earlier writes');
+      }
+    }),
+  );
   return waiting.catch(notCommitted);
 }
 

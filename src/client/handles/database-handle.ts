@@ -63,6 +63,9 @@ import { DatabaseEmitter } from './database-emitter.ts';
 import { SessionPosition } from './session-position.ts';
 import { TransactionalHandle } from './transactional-handle.ts';
 
+/** Calls `start`, which begins the next call of a write. */
+type WriteStep = <T>(start: () => T) => T;
+
 /** A database that is reached through connections to its servers. */
 export class DatabaseHandle extends TransactionalHandle implements Database {
   readonly local: LocalReader | undefined;
@@ -81,6 +84,7 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   readonly #onClose: () => void;
   /** Set once the grace period of `close` is over. */
   #cancelled: Promise<void> | undefined;
+  #writesInSteps = 0;
 
   constructor(
     context: ClientContext,
@@ -305,6 +309,34 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   protected override failed(error: unknown): void {
     if (!hasCode(error, 'SCHEMA_FENCED')) return;
     if (this.schema?.reports.every(({ canServe }) => canServe) === true) this.schema.poke();
+  }
+
+  /**
+   * Runs one write of the application that may take several calls. Once it has begun, `close` gives all of it the grace
+   * period, and so admits the calls that it starts synchronously within `step`.
+   */
+  async writeInSteps<T>(write: (step: WriteStep) => Promise<T>): Promise<T> {
+    if (this.isClosing) return await write((start) => start());
+    this.#writesInSteps++;
+    try {
+      return await write((start) => this.#admit(start));
+    } finally {
+      this.#writesInSteps--;
+    }
+  }
+
+  #admit<T>(start: () => T): T {
+    const { isClosing } = this;
+    this.isClosing = false;
+    try {
+      return start();
+    } finally {
+      this.isClosing = isClosing;
+    }
+  }
+
+  override get isWriting(): boolean {
+    return this.#writesInSteps > 0 || super.isWriting;
   }
 
   override async close(options?: CloseOptions): Promise<void> {
