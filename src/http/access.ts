@@ -170,14 +170,6 @@ export class Access {
     throw new HttpError(403, 'HOST_REFUSED', message);
   }
 
-  /** Returns the first of several labels in a `Host` header, unless that is an IP address or one of this port's names. */
-  foreignSubdomain(header: string): string | undefined {
-    const host = hostOf(header);
-    if (!host.includes('.') || isIpOrLocalhost(host) || this.#names.includes(host))
-      return undefined;
-    return header.slice(0, header.indexOf('.'));
-  }
-
   /** Whether this host name is safe from DNS rebinding: no other site can pass its page off as one of this port. */
   #isOwnName(host: string, socket: IncomingMessage['socket']): boolean {
     // Any host name is safe if the port requires tokens, or uses TLS, whose certificate must match the name.

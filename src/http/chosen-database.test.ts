@@ -15,7 +15,7 @@ const SHOP = { 'x-namespace': 'shop' };
 let port: TestPort;
 
 beforeAll(async () => {
-  port = await TestPort.open('127.0.0.1:9768', { database: undefined, names: ['crm.own.test'] });
+  port = await TestPort.open('127.0.0.1:9768', { database: undefined });
   for (const name of ['app', 'shop', 'crm']) {
     await using database = port.client.database(name);
     await database.execute(`create table own as select 'in ${name}' as name`);
@@ -139,20 +139,10 @@ test('a token needs the right to the database that a header chooses', async () =
   }
 });
 
-test('a host name is refused only if it would choose another database in libSQL', async () => {
-  const token = await port.cluster.tokens.add('app', { databases: 'app' });
-  const host = 'shop.db.test:8080';
-  for (const place of [overHttp, overSocket]) {
-    expect(await place('/', { host })).toBe('DATABASE_NAME');
-    expect([await place('/shop/', { host }), await place('/app/', { host })]).toEqual([
-      'shop',
-      'app',
-    ]);
-    expect(await place('/', { host, authorization: `Bearer ${token}` })).toBe('app');
-    for (const ordinary of ['db.example.com', 'app.db.test', 'crm.own.test', 'shop', 'x-wal.test'])
-      expect(await place('/', { host: ordinary }), ordinary).toBe('app');
-  }
-  expect(await port.cluster.databases('db')).toEqual([]);
+test('a host name that begins like a database chooses none', async () => {
+  const host = 'shop.example.com';
+  for (const place of [overHttp, overSocket])
+    expect([await place('/', { host }), await place('/crm/', { host })]).toEqual(['app', 'crm']);
 });
 
 test("DBeaver's driver may omit the last slash, and asks for the version", async () => {

@@ -37,8 +37,6 @@ export interface HttpContext extends NodeAccess, Pick<HttpOptions, 'dashboard'> 
   admit(consumer: Consumer, token: string | undefined, end: OnRevoked): () => void;
   /** Name of the database for URLs that name none. */
   readonly defaultDatabase: string;
-  /** Whether the operator has chosen that name. */
-  readonly hasChosenDefault: boolean;
   /** Returns a handle for the database that a request names; '' = the default database. */
   database(name: string, caller?: Identity): Database;
   /** URL under which clients reach this node, without a slash at the end; undefined = the URL that the client used. */

@@ -122,7 +122,6 @@ export class HttpServer {
       memory: memoryBudget(limits),
       streams: new StreamCapacity(limits),
       defaultDatabase,
-      hasChosenDefault: options.database !== undefined,
       database: (name, caller = { tenant: '' }) =>
         client().database(
           name || defaultDatabase,
@@ -137,7 +136,7 @@ export class HttpServer {
       nodeStateService(options),
       changesService(this.#context),
       locksService(this.#context),
-      hranaService(this.#streams),
+      hranaService(this.#streams, options.database !== undefined),
     ];
     if (options.dashboard !== 'off') {
       this.#services.push(
@@ -307,8 +306,7 @@ export class HttpServer {
     const token = tokenOf(request);
     const client = request.socket.remoteAddress ?? '';
     const certificate = this.#certificates.get(request.socket);
-    const { host } = request.headers;
-    const options = { context: this.#context, database, client, token, certificate, host };
+    const options = { context: this.#context, database, client, token, certificate };
     const begin = (webSocket: WebSocket): void => {
       const session = new SocketSession(webSocket, options);
       this.#sessions.add(session);

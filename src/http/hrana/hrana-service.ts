@@ -1,7 +1,6 @@
 import { VERSION } from '../../common/base/index.ts';
 import type { Endpoint, Service } from '../service.ts';
 import { parseRecord } from './fields.ts';
-import { checkHostNamesNoDatabase } from './host-database.ts';
 import type { HranaHandler, HttpStreams } from './http-streams.ts';
 import { answerCursor, answerPipeline } from './pipeline.ts';
 import { answerRequest, answerStatements } from './single-request.ts';
@@ -29,9 +28,11 @@ const MAY_DROP_NAME = /^v[12]\//;
 const NO_DATABASE =
   "the request names no database. End the client's URL with the database's name and a slash, as in http://HOST:PORT/app/, because @libsql/client drops whatever follows the last slash. If all clients use one database, you can start the node with --http-database app (QUORATE_HTTP_DATABASE) instead";
 
-/** Hrana over HTTP, versions 1 to 3, and libSQL's earlier protocol. */
-export function hranaService(streams: HttpStreams): Service {
-  const { context } = streams;
+/**
+ * Hrana over HTTP, versions 1 to 3, and libSQL's earlier protocol. `hasChosenDefault` says whether the operator has named
+ * the database for URLs without one.
+ */
+export function hranaService(streams: HttpStreams, hasChosenDefault: boolean): Service {
   return (method, path) => {
     if (method === 'GET' && SERVER_VERSION.test(path)) return serverVersion;
     const [, database = '', call] = PATH.exec(path) ?? ONLY_NAME.exec(path) ?? [];
@@ -42,13 +43,9 @@ export function hranaService(streams: HttpStreams): Service {
     return {
       type: 'sql',
       database,
-      ifUnnamed: !context.hasChosenDefault && MAY_DROP_NAME.test(call) ? NO_DATABASE : undefined,
+      ifUnnamed: !hasChosenDefault && MAY_DROP_NAME.test(call) ? NO_DATABASE : undefined,
       answer: async (exchange) => {
-        const { request, rights } = exchange;
-        const body = parseRecord(await exchange.body(), 'the body');
-        if (exchange.database === '')
-          await checkHostNamesNoDatabase(context, request.headers.host, rights);
-        await answer(exchange, body, streams);
+        await answer(exchange, parseRecord(await exchange.body(), 'the body'), streams);
       },
     };
   };

@@ -5,7 +5,6 @@ import type { HttpContext } from '../http-context.ts';
 import { BUFFERS_FULL, HttpError } from '../http-error.ts';
 import { piecesOf } from '../pieces.ts';
 import { type Fields, integerOf, ProtocolError, parseRecord, recordOf } from './fields.ts';
-import { checkHostNamesNoDatabase } from './host-database.ts';
 import { failureOf } from './hrana-failure.ts';
 import { decodeBatch, decodeRequest } from './hrana-request.ts';
 import { type SocketCursor, SocketStream } from './socket-stream.ts';
@@ -32,8 +31,6 @@ export interface SocketOptions extends Omit<Caller, 'tenant'> {
   readonly context: HttpContext;
   /** Token from the HTTP request that opened the WebSocket. */
   readonly token: string | undefined;
-  /** The header `Host` of that request. */
-  readonly host: string | undefined;
 }
 
 /** Hrana over one WebSocket, versions 1 to 3: a client with many streams. */
@@ -139,14 +136,13 @@ export class SocketSession {
   }
 
   async #hello(token: string | undefined): Promise<void> {
-    const { context, database, host } = this.#options;
+    const { context, database } = this.#options;
     try {
       const rights = await context.access.authorize(
         token,
         'sql',
         database || context.defaultDatabase,
       );
-      if (database === '') await checkHostNamesNoDatabase(context, host, rights);
       if (this.#socket.readyState !== this.#socket.OPEN) return;
       // Open streams keep the rights with which they were opened.
       if (this.#rights !== undefined && this.#rights.readOnly !== rights.readOnly) {

@@ -117,7 +117,7 @@ export type KnownErrorCode =
   // and does not end in `-wal` or `-journal`. A copy cannot replace Quorate's own databases. The message gives any
   // other reason. The library refuses a name of the wrong length with `INVALID_ARGUMENT` instead. On the HTTP
   // port, the URL may also lack the name, or the slash after it, or
-  // [disagree with a header or the host name](docs/build/http.md#choosing-a-database).
+  // [disagree with a header](docs/build/http.md#choosing-a-database).
   | 'DATABASE_NAME'
   // The database does not exist, has not been replicated to this node yet, or was deleted while you were using it. A
   // database is created with its first table. `db.local` also reports this code on a spare, which has no data.
