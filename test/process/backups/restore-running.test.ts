@@ -113,6 +113,26 @@ test('a job does not run again for the same time, but a write with an idempotenc
   expect(await db.query('select v from t')).toEqual([{ v: 2 }]);
 });
 
+test('a copy that is made during a run of a job neither repeats that run, nor counts it as failed', async () => {
+  const db = await withTable('scheduled');
+  const yearly = { every: '365d', onError: () => undefined } as const;
+  const copied = Promise.withResolvers<unknown>();
+  const snapshot = db.once('snapshot', yearly, async () => {
+    copied.resolve(await db.copyTo('scheduled-copy'));
+  });
+  await copied.promise;
+  await snapshot.close();
+  await using copy = node.database('scheduled-copy');
+  let runs = 0;
+  copy.once('snapshot', yearly, async () => void runs++);
+  // This job needs more requests until it is reported than the one before it.
+  copy.once('broken', yearly, () => Promise.reject(new Error('mine')));
+  const failing = async () =>
+    (await node.cluster.status(node.address)).failingJobs?.map(({ name }) => name);
+  await expect.poll(failing).toContain('broken');
+  expect([runs, await failing()]).toEqual([0, ['broken']]);
+});
+
 test.each([[undefined], [['t']]])(
   'live queries go on, and a listener learns that its changes were undone (tables: %j)',
   async (tables) => {

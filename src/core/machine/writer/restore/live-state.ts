@@ -11,6 +11,7 @@ import { SchemaStore } from '../../../schema/index.ts';
  */
 
 const LOCKS = '__quorate_lock';
+const UNFINISHED_RUNS = '__quorate_job_unfinished';
 const OBJECTS = `
   select name, type, sql from sqlite_schema where sql is not null
   and (name glob '${LOCKS}*' or name glob '__quorate_fence*' or name glob '__quorate_job*') order by rowid`;
@@ -86,8 +87,7 @@ export function keepLiveState(restored: InternalSql, live: LiveState): void {
     const present = new Set(restored.texts(OBJECTS).map(([name]) => name));
     for (const [name, sql] of live.objects) if (!present.has(name)) restored.rows(sql);
     for (const [table, type] of restored.texts(OBJECTS)) {
-      // In a new database nobody holds or awaits a lock. The source's record of jobs stays: it only prevents runs.
-      const rows = live.rows.get(table) ?? (table.startsWith(LOCKS) ? [] : undefined);
+      const rows = live.rows.get(table) ?? (startsEmpty(table) ? [] : undefined);
       if (type === 'table' && rows !== undefined) setRows(restored, table, rows);
     }
     forgetNodes(restored, live.nodes);
@@ -95,6 +95,14 @@ export function keepLiveState(restored: InternalSql, live: LiveState): void {
     restored.rows`delete from sqlite_sequence where name = ${LOCKS}`;
     restored.rows`insert into sqlite_sequence values (${LOCKS}, ${live.lastToken})`;
   });
+}
+
+/**
+ * In a new database nobody holds or awaits a lock, and no job has failed: without its lock, a run that was in progress in
+ * the source would count as failed. The source's record of begun runs stays, since it only prevents runs.
+ */
+function startsEmpty(table: string): boolean {
+  return table.startsWith(LOCKS) || table === UNFINISHED_RUNS;
 }
 
 function registeredNodes(database: InternalSql): string[] {
