@@ -5,6 +5,7 @@ import { quorateConnector } from '../../../dist/adapters/db0/index.js';
 import { QuorateDialect } from '../../../dist/adapters/kysely/index.js';
 import { connect, type Database } from '../../../dist/index.js';
 import { nodeForFile } from '../../../test/support/adapters/test-node.ts';
+import { messageOf, must } from '../../common/base/index.ts';
 
 const { node, access } = await nodeForFile();
 const db = node.database('app');
@@ -20,8 +21,11 @@ await db.executeMultiple(`
   create view recent as select created as since from session;
   create table token (id integer primary key, expires text, created integer default (unixepoch()));
   create table archive (id, expires, created integer default (unixepoch()), moved text);
+  create table profile (
+    history text default (json_array()), created integer default (unixepoch()), day default (unixepoch() / 86400));
   insert into session (id) values (1)`);
 
+const HOUR = 3_600_000;
 const PAST = new Date('2020-01-01T00:00:00Z');
 const REFUSED = { code: 'PARAMETERS', message: expect.stringContaining('write datetime(?)') };
 const CLEAN_UP = 'delete from session where created < ?';
@@ -53,6 +57,16 @@ describe('ordinary work goes on', () => {
     'insert into token values (null, ?, 1) on conflict do update set created = 2',
     'insert into archive select *, ? from token',
     'update token set expires = ?, created = unixepoch() where created < 1',
+    "update profile set history = json_insert(history, '$[#]', ?)",
+    'select * from profile where history ->> 0 > ?',
+    'select * from profile where day = unixepoch(?) / 86400',
+    "update profile set history = json_object('at', ?, 'since', created)",
+    'select * from token where (expires, created) > (?, 1)',
+    'select * from token where (expires, created) in ((?, 1), (null, 2))',
+    'update token set (expires, created) = (select ?, unixepoch())',
+    "select * from token where created > strftime('%s', ?)",
+    "select * from session where substr(created, 1, 4) = strftime('%Y', ?)",
+    'select * from booking where created >= date(?)',
   ])('%s', async (sql) => {
     await expect(db.execute(sql, [PAST])).resolves.toBeDefined();
     await expect(remote.execute(sql, [PAST], { key: sql })).resolves.toBeDefined();
@@ -129,11 +143,37 @@ test.each([
   ['select created as c from token where c < ?', 'unixepoch(?)'],
   ['select * from booking where julianday(starts) < ?', 'julianday(?)'],
   ['select * from booking where date(starts) = ?', 'date(?)'],
+  ["select * from booking where date(starts, 'localtime') = ?", "date(?, 'localtime')"],
+  ["select * from booking where unixepoch(starts, 'subsec') = ?", "unixepoch(?, 'subsec')"],
+  ['select * from token where (created, id) < (?, 1)', 'unixepoch(?)'],
+  ['select * from token where (id, created) in ((1, 1), (2, ?))', 'unixepoch(?)'],
+  ['select * from booking a join booking b on 1, token t where t.created < ?', 'unixepoch(?)'],
+  [
+    'insert into token (id) select id from booking where 1 on conflict do update set created = ?',
+    'unixepoch(?)',
+  ],
   ['select * from session, token where token.created < ?', 'unixepoch(?)'],
   ['select * from session where created < datetime(?1) and expires < ?1', 'datetime(?)'],
   ["select * from session where created < datetime(?, 'unixepoch')", 'datetime(?)'],
 ])('%s is refused in favour of %s', async (sql, conversion) => {
   await expect(db.execute(sql, [PAST])).rejects.toThrow(`write ${conversion} in place`);
+});
+
+test.each([
+  ['token', 'datetime(?)'],
+  ['token', "date(?, '+1 day')"],
+  ['session', 'unixepoch(?)'],
+  ['session', "strftime('%Y-%m-%dT%H:%M:%fZ', ?)"],
+  ['booking', 'datetime(?)'],
+])('%s.created is not compared with %s, and the advice finds the row', async (table, call) => {
+  const { lastInsertRowid: id } = await db.execute(`insert into ${table} default values`);
+  const find = (time: string, ms: number) =>
+    db.query(`select id from ${table} where id = ${id} and created > ${time}`, [new Date(ms)]);
+  const message = await find(call, 0).catch(messageOf);
+  const [, conversion] = must(/Write (.+) in place of that call/.exec(String(message)));
+  expect(await find(conversion, Date.now() - HOUR)).toHaveLength(1);
+  expect(await find(conversion, Date.now() + HOUR)).toHaveLength(0);
+  await db.execute(`delete from ${table} where id = ${id}`);
 });
 
 test('a Date that datetime() would turn into NULL is refused', async () => {
@@ -156,8 +196,13 @@ test('only the parameters that are dates count, in each statement of a batch', a
   }
 });
 
-test('deeply nested SQL is checked too', async () => {
-  const sql = `select * from token where ${'('.repeat(900)}created < ?${')'.repeat(900)}`;
+test.each([
+  ['parentheses', `select * from token where ${'('.repeat(900)}created < ?${')'.repeat(900)}`],
+  [
+    'subqueries',
+    `select * from ${'(select * from '.repeat(120)} token ${')'.repeat(120)} where created < ?`,
+  ],
+])('deeply nested %s are checked too', async (_name, sql) => {
   await expect(db.query(sql, [PAST])).rejects.toThrow('write unixepoch(?)');
 });
 

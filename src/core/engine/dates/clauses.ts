@@ -80,14 +80,22 @@ export function inside(part: Part | undefined): readonly Part[] {
   return part?.kind === 'group' ? part.parts : [];
 }
 
+/** Whether the content of parentheses is a subquery. */
+export function isQuery(parts: readonly Part[]): boolean {
+  return ['select', 'values', 'with'].includes(keywordOf(parts[0]));
+}
+
 export function clausesOf(parts: readonly Part[]): Clause[] {
   const clauses: Clause[] = [{ keyword: '', parts: [] }];
   for (const [at, part] of parts.entries()) {
     const keyword = keywordOf(part);
     // The FROM of IS DISTINCT FROM begins no clause.
     const begins = CLAUSES.has(keyword) && !['distinct', '.'].includes(keywordOf(parts[at - 1]));
+    const present = clauses[clauses.length - 1];
     if (begins) clauses.push({ keyword, parts: [] });
-    else clauses[clauses.length - 1].parts.push(part);
+    else if (keyword === ',' && present.keyword === 'on')
+      clauses.push({ keyword: 'join', parts: [] });
+    else present.parts.push(part);
   }
   return clauses.filter((clause) => clause.parts.length > 0 || clause.keyword !== '');
 }

@@ -10,7 +10,7 @@ import { ACTION, type AuthorizerRequest } from '../authorizer.ts';
 import type { Execution } from '../execution.ts';
 import { outlineOf, parameterNumbers } from './clauses.ts';
 import { convertedParameters, DATE_FUNCTIONS, DATE_KEYWORDS } from './date-functions.ts';
-import { timesMet } from './parameter-flow.ts';
+import { type Meetings, timesMet } from './parameter-flow.ts';
 import { SchemaTimes } from './schema-times.ts';
 import {
   accessesOf,
@@ -21,9 +21,7 @@ import {
 import { formatOf, type TimeSource } from './time-formats.ts';
 
 /** Which parameters of a statement must not be a `Date` whose format the application has not chosen (E17). */
-export interface DateRisks {
-  /** The time of another format with which a parameter is compared or stored, by the parameter's number. */
-  readonly met: ReadonlyMap<number, TimeSource>;
+export interface DateRisks extends Meetings {
   /** Where the statement gets SQLite's own timestamps from. Then any parameter is at risk, unless it is `converted`. */
   readonly timestamps: TimeSource | undefined;
   /** The parameters that only date functions read. */
@@ -41,8 +39,8 @@ export function dateRisksOf(connection: CompilingConnection, sql: string): DateR
   if (timestamps === undefined && !mayUseTimes(accesses, schema)) return null;
   const words = wordsOf(sql);
   const numbers = parameterNumbers(sql, words);
-  const met = timesMet(outlineOf(words, numbers), schema);
-  return withRisks({ met, timestamps, converted: convertedParameters(words, numbers) });
+  const meetings = timesMet(outlineOf(words, numbers), schema);
+  return withRisks({ ...meetings, timestamps, converted: convertedParameters(words, numbers) });
 }
 
 /** Returns the risks for a release whose own schema does not give the statement SQLite's timestamps. */
@@ -51,7 +49,8 @@ export function withoutTimestamps(risks: DateRisks): DateRisks | null {
 }
 
 function withRisks(risks: DateRisks): DateRisks | null {
-  return risks.met.size > 0 || risks.timestamps !== undefined ? risks : null;
+  const { met, misconverted, timestamps } = risks;
+  return met.size > 0 || misconverted.size > 0 || timestamps !== undefined ? risks : null;
 }
 
 function mayUseTimes(accesses: readonly AuthorizerRequest[], schema: SchemaTimes): boolean {
@@ -60,19 +59,24 @@ function mayUseTimes(accesses: readonly AuthorizerRequest[], schema: SchemaTimes
     return action === ACTION.FUNCTION && (DATE_FUNCTIONS.has(name) || DATE_KEYWORDS.has(name));
   });
   const mayHaveTimes = ({ name }: { readonly name: string }): boolean =>
-    schema.columnsOf(name).some(({ source, formula }) => (source ?? formula) !== undefined);
+    schema
+      .columnsOf(name)
+      .some(
+        ({ time, formula }) => formula !== undefined || (time !== undefined && time.kind !== 'iso'),
+      );
   return callsDateFunction || tablesOf(accesses).some(mayHaveTimes);
 }
 
 /** Throws PARAMETERS if the value of a parameter is a `Date` that is at risk. */
 export function checkDate(
   connection: Execution,
-  { met, timestamps, converted }: DateRisks,
+  { met, misconverted, timestamps, converted }: DateRisks,
   parameter: number,
   value: string,
 ): void {
-  const source = met.get(parameter) ?? timestamps;
+  const source = misconverted.get(parameter) ?? met.get(parameter) ?? timestamps;
   if (source === undefined || !isBoundDate(value)) return;
+  if (misconverted.has(parameter)) throw refusal(correctionFor(connection, parameter, source));
   if (!converted.has(parameter)) throw refusal(adviceFor(connection, parameter, source));
   if (!hasExpandedYear(value)) return;
   throw refusal(
@@ -83,7 +87,6 @@ export function checkDate(
 function adviceFor(connection: Execution, parameter: number, source: TimeSource): string {
   const { name, isColumn } = source;
   const { example, conversion } = formatOf(connection, source);
-  const shown = typeof example === 'string' ? quoteText(example) : example;
   const origin = isColumn ? `the default of ${name}` : name;
   const purpose = `To compare it with ${name}${isColumn ? ' or to store it there' : ''}`;
   const remedy =
@@ -91,10 +94,27 @@ function adviceFor(connection: Execution, parameter: number, source: TimeSource)
       ? 'pass a value in that format instead'
       : `write ${conversion} in place of its placeholder. That conversion is only for values of this format`;
   return (
-    `parameter ${parameter} is a Date, which is bound as an ISO string, but the statement also uses times of another format (${origin}${shown === undefined ? '' : `, such as ${shown}`}), and comparing the two gives wrong results. ` +
+    `parameter ${parameter} is a Date, which is bound as an ISO string, but the statement also uses times of another format (${origin}${suchAs(example)}), and comparing the two gives wrong results. ` +
     "If the values that the Date is compared or stored with are ISO strings, such as earlier Dates, keep their format: set dates: 'iso' for this call, or in openDatabase for all calls. " +
     `${purpose}, ${remedy}`
   );
+}
+
+function correctionFor(connection: Execution, parameter: number, column: TimeSource): string {
+  const { example, conversion } = formatOf(connection, column);
+  const remedy =
+    conversion === undefined
+      ? 'Pass a value in the format of that default'
+      : `Write ${conversion} in place of that call`;
+  return (
+    `parameter ${parameter} is a Date that a date function converts to another format than that of the default of ${column.name}${suchAs(example)}, and comparing the two gives wrong results. ` +
+    `${remedy}. If the column's values do have the function's format, set dates: 'iso' for this call`
+  );
+}
+
+function suchAs(example: unknown): string {
+  if (example === undefined) return '';
+  return `, such as ${typeof example === 'string' ? quoteText(example) : example}`;
 }
 
 function refusal(message: string): QuorateError {

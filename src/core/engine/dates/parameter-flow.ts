@@ -1,8 +1,9 @@
-import { quoteText } from '../../../common/sql/index.ts';
+import { foldCase, quoteText } from '../../../common/sql/index.ts';
 import {
   type Clause,
   clausesOf,
   inside,
+  isQuery,
   itemsOf,
   keywordOf,
   nameOf,
@@ -10,7 +11,7 @@ import {
   termsOf,
 } from './clauses.ts';
 import { DATE_FUNCTIONS, DATE_KEYWORDS } from './date-functions.ts';
-import type { TimeSource } from './time-formats.ts';
+import { areComparable, type TimeKind, type TimeSource } from './time-formats.ts';
 
 /*
  * Finds the parameters that a statement compares with times of another format, or stores among them. SQLite's authorizer
@@ -24,19 +25,35 @@ export interface Schema {
   columnsOf(table: string): readonly TableColumn[];
   /** What follows CREATE VIEW; undefined if there is no such view. */
   viewOf(name: string): readonly Part[] | undefined;
-  givesOtherTime(expression: string): boolean;
+  /** Undefined if the expression gives no time. */
+  kindOf(expression: string): TimeKind | undefined;
 }
 
 export interface TableColumn {
   readonly name: string;
-  /** Set if its default is the time in another format. */
-  readonly source: TimeSource | undefined;
+  /** Set if its default is the time. */
+  readonly time: Time | undefined;
   /** Set for a generated column. */
   readonly formula: readonly Part[] | undefined;
 }
 
+interface Time {
+  readonly source: TimeSource;
+  readonly kind: TimeKind;
+  /** The parameters of which a date function has made it. */
+  readonly converts?: readonly number[];
+}
+
+/** Each map has the first time that a parameter meets, by the parameter's number. */
+export interface Meetings {
+  /** Times of another format than that of a `Date`. */
+  readonly met: ReadonlyMap<number, TimeSource>;
+  /** Columns that do not compare with what a date function has made of the parameter. */
+  readonly misconverted: ReadonlyMap<number, TimeSource>;
+}
+
 /** What a value is made of: parameters, by their numbers, and times. */
-type Origins = readonly (number | TimeSource)[];
+type Origins = readonly (number | Time)[];
 
 interface Column {
   readonly name: string | undefined;
@@ -65,18 +82,20 @@ const WITH_TABLES: ReadonlySet<string> = new Set(['from', 'join', 'update', 'int
 const AFTER_TABLE: ReadonlySet<string> = new Set(
   'as left right full inner outer cross natural using indexed not default'.split(' '),
 );
+/** The modifiers of a date function that a `Date` needs too, if it is to be compared with the result. */
+const OF_FORMAT: ReadonlySet<string> = new Set(['localtime', 'subsec', 'subsecond']);
 /** Queries, views and common tables beyond this depth are not followed, so that none can exhaust the stack. */
 const DEPTH_MAX = 200;
 
-/** Returns the first time that each parameter meets, by the parameter's number. */
-export function timesMet(statement: readonly Part[], schema: Schema): Map<number, TimeSource> {
+export function timesMet(statement: readonly Part[], schema: Schema): Meetings {
   const flow = new Flow(schema);
   flow.query(statement, undefined);
-  return flow.met;
+  return { met: flow.met, misconverted: flow.misconverted };
 }
 
 class Flow {
   readonly met = new Map<number, TimeSource>();
+  readonly misconverted = new Map<number, TimeSource>();
   readonly #schema: Schema;
   readonly #stored = new Map<string, readonly Column[]>();
   #depth = 0;
@@ -96,7 +115,7 @@ class Flow {
     for (const clause of clauses) {
       if (clause.keyword === 'with') this.#defineCommon(clause.parts, scope);
       else if (clause.keyword === 'into') inserted = this.#insertedColumns(clause.parts, scope);
-      else if (COMPOUNDS.has(clause.keyword)) selects.push([]);
+      else if (COMPOUNDS.has(clause.keyword) || isUpsert(clause)) selects.push([]);
       else selects[selects.length - 1].push(clause);
     }
     const result = merged(selects.map((each) => this.#select(each, scopeIn(scope))));
@@ -112,15 +131,16 @@ class Flow {
       for (const item of itemsOf(parts)) scope.relations.push(...this.#relations(item, scope));
     }
     let result: readonly Column[] = [];
+    let withAliases = scope;
     for (const { keyword, parts } of clauses) {
       if (keyword === 'select') {
         result = itemsOf(parts).flatMap((item) => this.#resultColumns(item, scope));
-        // Later clauses may use the aliases.
-        scope.relations.push({ name: undefined, columns: result });
+        const relations = [...scope.relations, { name: undefined, columns: result }];
+        withAliases = { ...scope, relations };
       } else if (keyword === 'values') {
         result = merged(itemsOf(parts).map(([row]) => this.#row(inside(row), scope)));
       } else if (!WITH_TABLES.has(keyword)) {
-        const origins = this.#value(parts, scope);
+        const origins = this.#value(parts, withAliases);
         if (keyword === '' && origins.length > 0) result = [{ name: undefined, origins }];
       }
     }
@@ -191,8 +211,7 @@ class Flow {
       return [{ name: given ?? name, columns: common?.() ?? this.#storedColumns(name) }];
     }
     const { parts } = item[0];
-    if (['select', 'values', 'with'].includes(keywordOf(parts[0])))
-      return [{ name: given, columns: this.query(parts, scope) }];
+    if (isQuery(parts)) return [{ name: given, columns: this.query(parts, scope) }];
     const joined = scopeIn(scope);
     const [first, ...others] = clausesOf(parts);
     this.#select([{ keyword: 'from', parts: first.parts }, ...others], joined);
@@ -215,9 +234,9 @@ class Flow {
 
   #tableColumns(table: string): readonly Column[] {
     const stored = this.#schema.columnsOf(table);
-    const columns: Column[] = stored.map(({ name, source }) => ({
+    const columns: Column[] = stored.map(({ name, time }) => ({
       name,
-      origins: source === undefined ? [] : [source],
+      origins: time === undefined ? [] : [time],
     }));
     const scope = scopeIn(undefined);
     scope.relations.push({ name: table, columns });
@@ -231,6 +250,10 @@ class Flow {
 
   #value(parts: readonly Part[], scope: Scope): Origins {
     return termsOf(parts).flatMap((term) => {
+      if (isRowValue(term[0])) {
+        this.#compareRows(term, scope);
+        return [];
+      }
       const origins = distinct(term.flatMap((_, at) => this.#operand(term, at, scope)));
       this.#meet(origins);
       // The result of a comparison is no time.
@@ -238,15 +261,21 @@ class Flow {
     });
   }
 
+  /** Row values are compared or assigned column by column. */
+  #compareRows(term: readonly Part[], scope: Scope): void {
+    const rows = term.flatMap((part, at) => {
+      if (part.kind !== 'group') return [];
+      if (isQuery(part.parts)) return [this.query(part.parts, scope)];
+      const list = keywordOf(term[at - 1]) === 'in' ? itemsOf(part.parts) : [[part]];
+      return list.map(([row]) => this.#row(inside(row), scope));
+    });
+    for (const { origins } of merged(rows)) this.#meet(origins);
+  }
+
   #operand(term: readonly Part[], at: number, scope: Scope): Origins {
     const [before, part, after] = [term[at - 1], term[at], term[at + 1]];
     if (part.kind === 'numbered') return [part.number];
-    if (part.kind === 'group') {
-      const origins = this.query(part.parts, scope).flatMap((column) => column.origins);
-      const called = keywordOf(before);
-      if (DATE_FUNCTIONS.has(called)) return this.#resultOfDateFunction(called, part.parts);
-      return called === 'exists' || called === 'count' ? [] : origins;
-    }
+    if (part.kind === 'group') return this.#group(keywordOf(before), part.parts, scope);
     const name = nameOf(part);
     if (name === undefined || keywordOf(after) === '.' || after?.kind === 'group') return [];
     if (DATE_KEYWORDS.has(keywordOf(part))) return this.#time(name.toUpperCase(), name);
@@ -255,24 +284,62 @@ class Flow {
     return this.#relations([part], scope)[0].columns.flatMap(({ origins }) => origins);
   }
 
-  /** A date function reads any format, and its result has a format of its own. */
-  #resultOfDateFunction(name: string, [format]: readonly Part[]): Origins {
-    if (name !== 'strftime') return this.#time(`${name}()`, `${name}()`);
-    if (format?.kind !== 'text') return [];
-    return this.#time('strftime()', `strftime(${quoteText(format.written)})`);
+  /** `called` is the word before the parentheses. */
+  #group(called: string, parts: readonly Part[], scope: Scope): Origins {
+    if (called.startsWith('json')) {
+      // The members of a document have nothing to do with each other, and the document is no time.
+      this.#row(parts, scope);
+      return [];
+    }
+    const origins = this.query(parts, scope).flatMap((column) => column.origins);
+    if (DATE_FUNCTIONS.has(called)) return this.#resultOfDateFunction(called, parts, origins);
+    return called === 'exists' || called === 'count' ? [] : origins;
   }
 
-  #time(name: string, expression: string): Origins {
-    return this.#schema.givesOtherTime(expression) ? [{ name, isColumn: false, expression }] : [];
+  /** A date function reads any format, and its result has a format of its own. */
+  #resultOfDateFunction(name: string, parts: readonly Part[], read: Origins): Origins {
+    const modifiers = parts.flatMap((part) =>
+      part.kind === 'text' && OF_FORMAT.has(foldCase(part.written)) ? part.written : [],
+    );
+    const texts = ['now', ...modifiers];
+    if (name === 'strftime') {
+      if (parts[0]?.kind !== 'text') return [];
+      texts.unshift(parts[0].written);
+    }
+    const converts = read.flatMap((each) =>
+      typeof each === 'number' ? each : (each.converts ?? []),
+    );
+    return this.#time(`${name}()`, `${name}(${texts.map(quoteText).join(', ')})`, converts);
+  }
+
+  #time(name: string, expression: string, converts: readonly number[] = []): Origins {
+    const kind = this.#schema.kindOf(expression);
+    if (kind === undefined) return [];
+    return [{ source: { name, isColumn: false, expression }, kind, converts }];
   }
 
   #meet(origins: Origins): void {
     const times = origins.filter((origin) => typeof origin !== 'number');
-    const time = times.find(({ isColumn }) => isColumn) ?? times.at(0);
-    if (time === undefined) return;
+    const column = times.find(({ source }) => source.isColumn);
+    for (const { kind, converts = [] } of times) {
+      if (column === undefined || areComparable(kind, column.kind)) continue;
+      for (const parameter of converts) this.misconverted.getOrInsert(parameter, column.source);
+    }
+    const others = times.filter(({ kind }) => kind !== 'iso');
+    const other = others.find(({ source }) => source.isColumn) ?? others.at(0);
+    if (other === undefined) return;
     for (const origin of origins)
-      if (typeof origin === 'number') this.met.getOrInsert(origin, time);
+      if (typeof origin === 'number') this.met.getOrInsert(origin, other.source);
   }
+}
+
+/** DO UPDATE names no table, and does not see those of the SELECT before it. */
+function isUpsert({ keyword, parts }: Clause): boolean {
+  return keyword === 'update' && parts.length === 0;
+}
+
+function isRowValue(part: Part): boolean {
+  return !isQuery(inside(part)) && inside(part).some((each) => keywordOf(each) === ',');
 }
 
 function scopeIn(outer: Scope | undefined): Scope {

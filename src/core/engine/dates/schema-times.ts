@@ -3,7 +3,7 @@ import type { Execution } from '../execution.ts';
 import { NestedQuery, SqlError } from '../nested-query.ts';
 import { inside, itemsOf, keywordOf, nameOf, outlineOf, type Part } from './clauses.ts';
 import type { Schema, TableColumn } from './parameter-flow.ts';
-import { givesOtherTime } from './time-formats.ts';
+import { kindOfTime, type TimeKind } from './time-formats.ts';
 
 /** The hidden columns of virtual tables are left out, as `*` and INSERT do. */
 const COLUMNS = `select json_array(name, type, ifnull(dflt_value, ''), hidden)
@@ -13,11 +13,11 @@ const KEEPS_STRINGS = /^(?:any)?$|char|clob|text|blob/i;
 
 type ColumnRow = [name: string, type: string, expression: string, isGenerated: number];
 
-/** Looks up the tables and views of one statement, and which of their columns have times in another format. */
+/** Looks up the tables and views of one statement, and which of their columns have times. */
 export class SchemaTimes implements Schema {
   readonly #connection: Execution;
   readonly #tables = new Map<string, readonly TableColumn[]>();
-  readonly #expressions = new Map<string, boolean>();
+  readonly #expressions = new Map<string, TimeKind | undefined>();
 
   constructor(connection: Execution) {
     this.#connection = connection;
@@ -30,9 +30,10 @@ export class SchemaTimes implements Schema {
         const name = foldCase(column);
         const storesNumbers = !KEEPS_STRINGS.test(type);
         const source = { name: `${table}.${column}`, isColumn: true, expression, storesNumbers };
+        const kind = this.kindOf(expression);
         return {
           name,
-          source: this.givesOtherTime(expression) ? source : undefined,
+          time: kind && { source, kind },
           formula: isGenerated ? this.#formulaOf(table, name) : undefined,
         };
       }),
@@ -43,9 +44,9 @@ export class SchemaTimes implements Schema {
     return this.#definitionOf('view', name);
   }
 
-  givesOtherTime(expression: string): boolean {
+  kindOf(expression: string): TimeKind | undefined {
     return this.#expressions.getOrInsertComputed(expression, () =>
-      givesOtherTime(this.#connection, expression),
+      kindOfTime(this.#connection, expression),
     );
   }
 

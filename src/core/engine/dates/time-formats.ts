@@ -5,7 +5,16 @@ import { NestedQuery, SqlError } from '../nested-query.ts';
 
 /* SQLite says whether an expression gives the time, and in which format: it evaluates it under a clock that is set. */
 
-/** Something that gives times to a statement, in another format than that of a `Date`. */
+/**
+ * - 'iso': the format of a `Date`
+ * - 'timestamp': that of CURRENT_TIMESTAMP
+ * - 'text': any other string, such as `2027-03-01`
+ * - 'number': seconds, milliseconds or Julian days
+ * - 'field': a smaller number, such as a year, which SQL can compute from any of these
+ */
+export type TimeKind = 'iso' | 'timestamp' | 'text' | 'number' | 'field';
+
+/** Something that gives times to a statement. */
 export interface TimeSource {
   /** For messages: `post.created` or `datetime()`. */
   readonly name: string;
@@ -21,15 +30,30 @@ const SAMPLE = '2027-03-01T09:00:00.000Z';
 const OTHER_SAMPLE = '2031-11-22T17:45:56.789Z';
 /** Such a string sorts among those of Dates as its time does, at least to the second. */
 const ISO = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d/;
+const TIMESTAMP = /^\d{4}-\d\d-\d\d \d\d:/;
+/** Less than the present Julian day. */
+const FIELD_MAX = 1_000_000;
 /** A default may lie in the future, as for an expiry. Units of time differ by much more than this. */
 const SAME_UNIT_FACTOR = 10;
 
-/** Whether an expression gives a value that depends on the clock, and is no ISO string. */
-export function givesOtherTime(connection: Execution, expression: string): boolean {
-  if (!/\(|current_/i.test(expression)) return false;
+/** Returns which kind of time an expression gives; undefined if its value does not depend on the clock. */
+export function kindOfTime(connection: Execution, expression: string): TimeKind | undefined {
+  if (!/\(|current_/i.test(expression)) return undefined;
   const value = valueAt(connection, SAMPLE, expression);
-  if (value === undefined || ISO.test(String(value))) return false;
-  return value !== valueAt(connection, OTHER_SAMPLE, expression);
+  if (value === undefined || value === valueAt(connection, OTHER_SAMPLE, expression))
+    return undefined;
+  const text = String(value);
+  if (ISO.test(text)) return 'iso';
+  if (TIMESTAMP.test(text)) return 'timestamp';
+  if (Number.isNaN(Number(value))) return 'text';
+  return Number(value) > FIELD_MAX ? 'number' : 'field';
+}
+
+/** Whether two kinds can compare as their times do. A day, for example, sorts before the strings of its times. */
+export function areComparable(one: TimeKind, other: TimeKind): boolean {
+  const kinds = [one, other];
+  if (one === other || kinds.includes('field')) return true;
+  return kinds.includes('text') && !kinds.includes('number');
 }
 
 /** Returns an example of a source's times, and the SQL that converts a `Date` parameter to that format, if any. */
@@ -80,7 +104,7 @@ function hasFraction(time: number): boolean {
   return Math.abs(time - Math.round(time)) > 0.1;
 }
 
-/** Returns the value of an expression at a time; undefined if it has none, or a random one. */
+/** Returns the value of an expression at a time; undefined if it has none, a random one, or a JSON document. */
 function valueAt(
   connection: Execution,
   time: string,
@@ -94,7 +118,8 @@ function valueAt(
   library.pretendedTimeMs = Date.parse(time);
   try {
     const [json] = file.unchecked(() => NestedQuery.texts(connection, query, ...parameters));
-    return JSON.parse(json) ?? undefined;
+    const value: unknown = JSON.parse(json);
+    return typeof value === 'object' ? undefined : value;
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;
     if (error.code === SQLITE.ERROR) return undefined;
