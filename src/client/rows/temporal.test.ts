@@ -45,6 +45,21 @@ test('a PlainDate binds as its day in the ISO calendar', async () => {
   expect(await bound(day.withCalendar('hebrew'), 'sqlite')).toBe('2027-03-01');
 });
 
+test('a PlainDate is refused beside numbers, which all sort before it, but not beside strings', async () => {
+  await db.executeMultiple(`
+    create table visit (seconds integer default (unixepoch()), stamp text default current_timestamp);
+    insert into visit default values`);
+  const day = Temporal.PlainDate.from('2020-01-01');
+  const cleanUp = (condition: string) => db.execute(`delete from visit where ${condition}`, [day]);
+  await expect(cleanUp('seconds < ?')).rejects.toThrow('Write unixepoch(?) in place of its');
+  await expect(cleanUp('seconds < date(?)')).rejects.toThrow('Write unixepoch(?) in place of that');
+  const sql = 'delete from visit where seconds < ?';
+  const batch = db.batch([0, day].map((cutoff) => ({ sql, args: [cutoff] })));
+  await expect(batch).rejects.toMatchObject({ code: 'PARAMETERS' });
+  for (const condition of ['seconds < unixepoch(?)', 'stamp < ?', 'date(stamp) = ?'])
+    expect(await cleanUp(condition)).toMatchObject({ rowsAffected: 0 });
+});
+
 test.each([
   Temporal.Instant.from('+010000-01-01T00:00Z'),
   Temporal.Instant.from('-000001-12-31T00:00Z'),

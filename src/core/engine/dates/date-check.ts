@@ -3,6 +3,7 @@ import {
   foldCase,
   hasExpandedYear,
   isBoundDate,
+  isBoundDay,
   quoteText,
   wordsOf,
 } from '../../../common/sql/index.ts';
@@ -67,24 +68,30 @@ function mayUseTimes(accesses: readonly AuthorizerRequest[], schema: SchemaTimes
   return callsDateFunction || tablesOf(accesses).some(mayHaveTimes);
 }
 
-/** Throws PARAMETERS if the value of a parameter is a `Date` that is at risk. */
+/** Throws PARAMETERS if the value of a parameter is a `Date` or a `Temporal.PlainDate` that is at risk. */
 export function checkDate(
   connection: Execution,
   { met, misconverted, timestamps, converted }: DateRisks,
   parameter: number,
   value: string,
 ): void {
-  const source = misconverted.get(parameter) ?? met.get(parameter) ?? timestamps;
-  if (source === undefined || !isBoundDate(value)) return;
-  if (misconverted.has(parameter)) throw refusal(correctionFor(connection, parameter, source));
-  if (!converted.has(parameter)) throw refusal(adviceFor(connection, parameter, source));
+  const time = misconverted.get(parameter) ?? met.get(parameter);
+  const source = time?.source ?? timestamps;
+  if (source === undefined) return;
+  // A day sorts before the strings of its times, as midnight does, but after every number.
+  const isDay = time?.kind === 'number' && isBoundDay(value);
+  if (!isDay && !isBoundDate(value)) return;
+  const subject = `parameter ${parameter} is a ${isDay ? 'day' : 'Date'}`;
+  if (misconverted.has(parameter)) throw refusal(correctionFor(connection, subject, source));
+  if (!converted.has(parameter))
+    throw refusal((isDay ? adviceForDay : adviceForDate)(connection, subject, source));
   if (!hasExpandedYear(value)) return;
   throw refusal(
-    `parameter ${parameter} is a Date for which SQLite's date functions would give NULL: pass one with a year from 0 to 9999`,
+    `${subject} for which SQLite's date functions would give NULL: pass one with a year from 0 to 9999`,
   );
 }
 
-function adviceFor(connection: Execution, parameter: number, source: TimeSource): string {
+function adviceForDate(connection: Execution, subject: string, source: TimeSource): string {
   const { name, isColumn } = source;
   const { example, conversion } = formatOf(connection, source);
   const origin = isColumn ? `the default of ${name}` : name;
@@ -94,20 +101,29 @@ function adviceFor(connection: Execution, parameter: number, source: TimeSource)
       ? 'pass a value in that format instead'
       : `write ${conversion} in place of its placeholder. That conversion is only for values of this format`;
   return (
-    `parameter ${parameter} is a Date, which is bound as an ISO string, but the statement also uses times of another format (${origin}${suchAs(example)}), and comparing the two gives wrong results. ` +
+    `${subject}, which is bound as an ISO string, but the statement also uses times of another format (${origin}${suchAs(example)}), and comparing the two gives wrong results. ` +
     "If the values that the Date is compared or stored with are ISO strings, such as earlier Dates, keep their format: set dates: 'iso' for this call, or in openDatabase for all calls. " +
     `${purpose}, ${remedy}`
   );
 }
 
-function correctionFor(connection: Execution, parameter: number, column: TimeSource): string {
+function adviceForDay(connection: Execution, subject: string, source: TimeSource): string {
+  const { example, conversion } = formatOf(connection, source);
+  const remedy =
+    conversion === undefined
+      ? 'Pass such a number instead'
+      : `Write ${conversion} in place of its placeholder, which gives the start of that day in UTC`;
+  return `${subject}, which is bound as a string, but it is compared or stored with numbers (${source.name}${suchAs(example)}), and that gives wrong results. ${remedy}`;
+}
+
+function correctionFor(connection: Execution, subject: string, column: TimeSource): string {
   const { example, conversion } = formatOf(connection, column);
   const remedy =
     conversion === undefined
       ? 'Pass a value in the format of that default'
       : `Write ${conversion} in place of that call`;
   return (
-    `parameter ${parameter} is a Date that a date function converts to another format than that of the default of ${column.name}${suchAs(example)}, and comparing the two gives wrong results. ` +
+    `${subject} that a date function converts to another format than that of the default of ${column.name}${suchAs(example)}, and comparing the two gives wrong results. ` +
     `${remedy}. If the column's values do have the function's format, set dates: 'iso' for this call`
   );
 }

@@ -37,7 +37,7 @@ export interface TableColumn {
   readonly formula: readonly Part[] | undefined;
 }
 
-interface Time {
+export interface Time {
   readonly source: TimeSource;
   readonly kind: TimeKind;
   /** The parameters of which a date function has made it. */
@@ -47,9 +47,9 @@ interface Time {
 /** Each map has the first time that a parameter meets, by the parameter's number. */
 export interface Meetings {
   /** Times of another format than that of a `Date`. */
-  readonly met: ReadonlyMap<number, TimeSource>;
+  readonly met: ReadonlyMap<number, Time>;
   /** Columns that do not compare with what a date function has made of the parameter. */
-  readonly misconverted: ReadonlyMap<number, TimeSource>;
+  readonly misconverted: ReadonlyMap<number, Time>;
 }
 
 /** What a value is made of: parameters, by their numbers, and times. */
@@ -94,8 +94,8 @@ export function timesMet(statement: readonly Part[], schema: Schema): Meetings {
 }
 
 class Flow {
-  readonly met = new Map<number, TimeSource>();
-  readonly misconverted = new Map<number, TimeSource>();
+  readonly met = new Map<number, Time>();
+  readonly misconverted = new Map<number, Time>();
   readonly #schema: Schema;
   readonly #stored = new Map<string, readonly Column[]>();
   #depth = 0;
@@ -323,13 +323,13 @@ class Flow {
     const column = times.find(({ source }) => source.isColumn);
     for (const { kind, converts = [] } of times) {
       if (column === undefined || areComparable(kind, column.kind)) continue;
-      for (const parameter of converts) this.misconverted.getOrInsert(parameter, column.source);
+      for (const parameter of converts) this.misconverted.getOrInsert(parameter, column);
     }
     const others = times.filter(({ kind }) => kind !== 'iso');
     const other = others.find(({ source }) => source.isColumn) ?? others.at(0);
     if (other === undefined) return;
     for (const origin of origins)
-      if (typeof origin === 'number') this.met.getOrInsert(origin, other.source);
+      if (typeof origin === 'number') this.met.getOrInsert(origin, other);
   }
 }
 
