@@ -145,6 +145,8 @@ test.each([
   ['select * from booking where date(starts) = ?', 'date(?)'],
   ["select * from booking where date(starts, 'localtime') = ?", "date(?, 'localtime')"],
   ["select * from booking where unixepoch(starts, 'subsec') = ?", "unixepoch(?, 'subsec')"],
+  ['select * from token where created between 0 and ?', 'unixepoch(?)'],
+  ['select * from token where ? between 0 and created', 'unixepoch(?)'],
   ['select * from token where (created, id) < (?, 1)', 'unixepoch(?)'],
   ['select * from token where (id, created) in ((1, 1), (2, ?))', 'unixepoch(?)'],
   ['select * from booking a join booking b on 1, token t where t.created < ?', 'unixepoch(?)'],
@@ -174,6 +176,11 @@ test.each([
   expect(await find(conversion, Date.now() - HOUR)).toHaveLength(1);
   expect(await find(conversion, Date.now() + HOUR)).toHaveLength(0);
   await db.execute(`delete from ${table} where id = ${id}`);
+});
+
+test('the bounds of BETWEEN may have different formats, since they are not compared', async () => {
+  const sql = "select * from booking where starts between date('now') and ?";
+  await expect(db.query(sql, [PAST])).resolves.toEqual([]);
 });
 
 test('a Date that datetime() would turn into NULL is refused', async () => {

@@ -254,10 +254,10 @@ class Flow {
         this.#compareRows(term, scope);
         return [];
       }
-      const origins = distinct(term.flatMap((_, at) => this.#operand(term, at, scope)));
-      this.#meet(origins);
+      const operands = term.map((_, at) => this.#operand(term, at, scope));
+      for (const compared of comparisonsIn(term, operands)) this.#meet(distinct(compared.flat()));
       // The result of a comparison is no time.
-      return term.some((part) => COMPARISONS.has(keywordOf(part))) ? [] : origins;
+      return term.some((part) => COMPARISONS.has(keywordOf(part))) ? [] : distinct(operands.flat());
     });
   }
 
@@ -331,6 +331,17 @@ class Flow {
     for (const origin of origins)
       if (typeof origin === 'number') this.met.getOrInsert(origin, other);
   }
+}
+
+/** Groups the operands of a term's parts. BETWEEN makes two comparisons, so its bounds do not meet each other. */
+function comparisonsIn(
+  term: readonly Part[],
+  operands: readonly Origins[],
+): (readonly Origins[])[] {
+  const keywords = term.map(keywordOf);
+  const [between, and] = [keywords.indexOf('between'), keywords.indexOf('and')];
+  if (and < 0) return [operands];
+  return [operands.slice(0, and), operands.toSpliced(between, and - between)];
 }
 
 /** DO UPDATE names no table, and does not see those of the SELECT before it. */
