@@ -154,6 +154,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'QuorateError.constructor': 'throwing there would hide the error that is being reported',
   sequelizeOptions: 'it passes them to sqlite3(), and cannot be loaded without Sequelize',
   shutDownOnSignal: 'its optional argument is a server',
+  'TemporalPlainDate.toString': 'the type describes a method of Temporal',
 };
 
 test('every public call with options is listed here', () => {
