@@ -352,7 +352,7 @@ it('repeatable SQL runs again when it or the schema has changed, and does not co
 it('an unknown double-quoted name is refused in new SQL, and stays a string in repeatable SQL that ran before', () => {
   const cluster = new SchemaCluster();
   const step = (name: string, sql: string): Step => ({ name, kind: 'breaking', sql });
-  const anew = step('0002', 'alter table q drop column w; create table other (id)');
+  const anew = step('0002', 'drop view s; alter table q drop column w; create table other (id)');
   const missing = step('0003', `delete from p where "w" <> 'no'`);
   const release = new Release(
     step('0001', 'create table p (v); insert into p values (1); create table q (v, w)'),
