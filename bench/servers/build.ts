@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
 /** A build of Quorate that takes part in the table. */
@@ -37,7 +37,7 @@ export function buildIn(directory: string): Build {
   }
 }
 
-/** Builds a commit or tag of this repository under build/, with the packages that this checkout has installed. */
+/** Builds a commit or tag of this repository under build/, with its own packages, since it may need another SQLite. */
 export function buildOf(revision: string): Build {
   const git = (...args: string[]): Buffer => execFileSync('git', args, { maxBuffer: 2 ** 30 });
   const commit = String(
@@ -50,7 +50,7 @@ export function buildOf(revision: string): Build {
   execFileSync('tar', ['-x', '-C', directory], {
     input: git('archive', commit, '--', '.', ...tests),
   });
-  symlinkSync(resolve('node_modules'), join(directory, 'node_modules'));
+  execFileSync('npm', ['ci', '--silent', '--no-audit', '--no-fund'], { cwd: directory });
   execFileSync('npm', ['run', '--silent', 'build'], { cwd: directory });
   return { ...buildIn(directory), name: `release ${revision}`, commit: `commit ${commit}` };
 }
