@@ -10,7 +10,7 @@ import { seedsOr } from '../../../test/support/seeds.ts';
 
 const INSERT = 'insert into item (name) values (?) returning id, name';
 const MARKERS = 'select changes from __quorate_key_marker';
-const { node } = await nodeForFile();
+const { node, access } = await nodeForFile();
 let number = 0;
 
 async function open() {
@@ -200,7 +200,7 @@ test('a write that waits behind a large one can be aborted, and holds up no othe
 
 test('close lets running writes finish although one has a large result, and refuses new ones', async () => {
   const { database: other, names } = await open();
-  const database = connect({ servers: [node.address], database: other.name });
+  const database = connect({ ...access, database: other.name });
   const adapter = new AdapterDatabase(database, true);
   const wanted = ['a', LARGE, 'b'];
   const writes = Promise.all(wanted.map((name) => adapter.execute(INSERT, [name], {})));
