@@ -183,7 +183,11 @@ describe('a limit of a fast path is never visible (M22)', () => {
     it.each([
       ['update item set count = 1 where id = 2', 80_000, thread === 'application'],
       ['update item set count = 1, text = zeroblob(90000) where id = 2', 90_000, false],
-      ['update item set count = 1, text = text || text where id = 2', 160_000, false],
+      [
+        'update item set count = 1, text = text || text where id = 2',
+        160_000,
+        thread === 'application',
+      ],
     ])('%s', (sql, length, staysHere) => {
       const world = ready(
         'create table item (id integer primary key, count, text)',

@@ -29,42 +29,42 @@ const WAYS: readonly (readonly [Place, Mode])[] = [
   ['connect()', 'write'],
   ['connect()', 'concurrent'],
 ];
-/** The most that a typical order may cost, for each of `WAYS`. */
+/** The most that a typical order may cost, for each of `WAYS`. On the consensus thread, that includes a private COMMIT between writes. */
 const BOUNDS: Record<string, readonly Cost[]> = {
   drizzle: [
     [5, 12, 10, 0],
     [3, 12, 20, 0],
-    [9, 13, 10, 0],
+    [9, 13, 13, 0],
     [9, 12, 20, 0],
   ],
   knex: [
     [5, 12, 10, 0],
     [3, 12, 23, 0],
-    [9, 13, 10, 0],
+    [9, 13, 13, 0],
     [9, 12, 23, 0],
   ],
   kysely: [
     [5, 12, 10, 0],
     [3, 12, 23, 0],
-    [9, 13, 10, 0],
+    [9, 13, 13, 0],
     [9, 12, 23, 0],
   ],
   prisma: [
     [5, 12, 12, 0],
     [3, 12, 23, 0],
-    [9, 13, 12, 0],
+    [9, 13, 13, 0],
     [9, 12, 20, 0],
   ],
   sequelize: [
     [5, 12, 12, 2],
     [3, 12, 25, 2],
-    [10, 11, 12, 2],
+    [10, 11, 15, 2],
     [10, 12, 25, 2],
   ],
   typeorm: [
     [5, 12, 16, 5],
     [3, 12, 29, 6],
-    [11, 12, 16, 5],
+    [11, 12, 19, 5],
     [11, 12, 29, 6],
   ],
 };

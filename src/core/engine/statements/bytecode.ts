@@ -43,15 +43,15 @@ const LASTING: ReadonlySet<string> = new Set(
 /** The usual functions of defaults and checks. Their results are short, and they read their arguments at most once. */
 const QUICK_FUNCTIONS: ReadonlySet<string> = new Set(
   (
-    'abs current_date current_time current_timestamp date datetime julianday last_insert_rowid length random round ' +
-    'time typeof unixepoch'
+    'abs changes current_date current_time current_timestamp date datetime julianday last_insert_rowid length random ' +
+    'round time total_changes typeof unixepoch'
   ).split(' '),
 );
 
 /** What a statement, or a trigger that it fires, may do. */
 export interface ProgramEffects {
   hasLoop: boolean;
-  /** Whether a single operation may make a long value or take long, as `||`, zeroblob() and REGEXP can. */
+  /** Whether a single call may make a long value out of nothing or take long, as zeroblob() and REGEXP can. */
   hasCostlyOperation: boolean;
   changesConnection: boolean;
   defersForeignKey: boolean;
@@ -92,7 +92,7 @@ export function effectsOf(on: CallerConnection, sql: string, quotes: DoubleQuote
 }
 
 function isCostly(opcode: string, row: Statement): boolean {
-  if (opcode !== 'Function' && opcode !== 'PureFunc') return opcode === 'Concat';
+  if (opcode !== 'Function' && opcode !== 'PureFunc') return false;
   // The operand is a name and the number of arguments, such as `regexp(2)`.
   const [name] = row.text(COLUMN.p4).split('(');
   return !QUICK_FUNCTIONS.has(name);
