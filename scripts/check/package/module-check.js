@@ -42,6 +42,6 @@ main();
 
 export function checkModuleSystems(project) {
   writeFileSync(join(project, 'both.cjs'), PROGRAM);
-  run(process.execPath, ['--no-require-module', 'both.cjs'], project);
+  run(process.execPath, ['both.cjs'], project);
   console.log('require and import: one instance of every entry point');
 }
