@@ -1,5 +1,5 @@
-// Checks that `require` and `import` give the same instance of every entry point, also on a Node whose `require` cannot
-// load ES modules. Called by pack-check.js, in a project with the installed package and the peers of all adapters.
+// Checks that `require` and `import` give the same instance of every entry point. Called by pack-check.js, in a project
+// with the installed package and the peers of all adapters.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
