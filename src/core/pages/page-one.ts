@@ -14,6 +14,11 @@ export function headerPages(pageOne: Uint8Array): number {
   return header(pageOne, 28);
 }
 
+/** Sets the size of the database in page 1. */
+export function setHeaderPages(pageOne: Uint8Array, pages: number): void {
+  new DataView(pageOne.buffer, pageOne.byteOffset).setUint32(28, pages);
+}
+
 /** Returns the first trunk page of the free list from page 1 (offset 32); 0 = the list is empty. */
 export function headerFirstTrunk(pageOne: Uint8Array): number {
   return header(pageOne, 32);

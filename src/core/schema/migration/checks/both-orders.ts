@@ -17,6 +17,7 @@ import {
   readDefinitions,
 } from '../judgement/schema-steps.ts';
 import { undoRenames } from '../renames/schema-names.ts';
+import { storedSchema } from '../stored-schema.ts';
 
 const NOTHING: Definitions = new Map();
 
@@ -51,7 +52,7 @@ export function bothOrders(
         if (orSqlError(() => undoRenames(empty, [rename])) !== undefined) hasReusedName = true;
       return readDefinitions(empty);
     };
-    return new EmptyDatabase(host, definitions, []).use(host, run, { progress });
+    return EmptyDatabase.of(host, storedSchema(sql), definitions).use(host, run, { progress });
   };
   const current = readDefinitions(sql);
   const actual = renames.length === 0 ? current : runOn(current, []);

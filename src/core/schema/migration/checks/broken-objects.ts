@@ -1,13 +1,13 @@
 import { QuorateError } from '../../../../common/base/index.ts';
 import { findOutside, quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
-import type { Catalog, SchemaObject } from '../catalog.ts';
+import type { Outline, SchemaObject } from '../catalog.ts';
 import { LENIENT_REMEDY } from '../query.ts';
 
 /** Returns views and triggers that do not compile, with the reason. */
 export function brokenObjects(
   sql: InternalSql,
-  catalog: Catalog,
+  catalog: Outline,
   allowsMissingParents: boolean,
 ): Map<string, string> {
   const broken = new Map<string, string>();

@@ -15,7 +15,8 @@ import {
 } from '../../../engine/index.ts';
 import { accessRequests, whileCompiling } from '../judgement/compile.ts';
 import { EmptyDatabase } from '../judgement/empty-database.ts';
-import { readDefinitions } from '../judgement/schema-steps.ts';
+import { definitionsOf } from '../judgement/schema-steps.ts';
+import { storedSchema } from '../stored-schema.ts';
 
 const CHANGING: readonly number[] = [ACTION.UPDATE, ACTION.DELETE];
 
@@ -61,7 +62,8 @@ export function tablesChangedBy(
   const host = sql.connection;
   // CREATE TABLE AS may run for long, so the migration's time limit applies here too.
   const progress = (mayNest: boolean): boolean => host.file.hooks.progress?.(mayNest) === true;
-  const empty = new EmptyDatabase(host, readDefinitions(sql), []);
+  const stored = storedSchema(sql);
+  const empty = EmptyDatabase.of(host, stored, definitionsOf(stored));
   return new Set(empty.use(host, changedIn, { progress }));
 }
 

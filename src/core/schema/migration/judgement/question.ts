@@ -1,7 +1,7 @@
 import { namesOf } from '../../../../common/migration-rules/index.ts';
 import { foldCase } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
-import type { Catalog, SchemaObject } from '../catalog.ts';
+import type { Outline, SchemaObject } from '../catalog.ts';
 import { capturedNames, changedResult, changedRowids } from './changed-reads.ts';
 import { checkRules } from './checks.ts';
 import { columnRules } from './columns.ts';
@@ -138,7 +138,7 @@ function involvedIn(
 
 /** Returns the tables and views through which a statement can reach one of the `changed` ones. */
 export function affectedBy(
-  { objects, foreignKeys }: Catalog,
+  { objects, foreignKeys }: Outline,
   changed: Iterable<string>,
 ): Set<string> {
   const affected = new Set(changed);
