@@ -26,6 +26,7 @@ import {
 import { createMarkerTable } from './marker.ts';
 import { settledWrite } from './settled-write.ts';
 import { checkOf } from './write-check.ts';
+import { type Place, writeOrderOf } from './write-order.ts';
 
 const CONTROL: ReadonlySet<StatementKind> = new Set(['begin', 'commit', 'rollback']);
 
@@ -60,30 +61,33 @@ export class AdapterDatabase<D extends object = Row> {
   }
 
   /** Runs one statement outside a transaction. */
-  execute(
+  async execute(
     sql: string,
     args: Args | undefined,
     options: CallOptions,
     route?: Route<D>,
   ): Promise<ResultSet<D>> {
-    return this.repeat(options, route, async (on) => {
-      if (this.#settles && classify(sql).readsCounters() && countersOf(args) === undefined)
-        throw countersLost();
-      if (!changesData(sql)) return await on.execute(sql, args, options).catch(harmlessToRepeat);
-      if (!this.#settles) return await on.execute(sql, args, options);
-      return await this.#settled(on, sql, args, options).catch((error: unknown) => {
+    if (this.#settles && classify(sql).readsCounters() && countersOf(args) === undefined)
+      throw countersLost();
+    const run = (on: Transactional<D>): Promise<ResultSet<D>> => on.execute(sql, args, options);
+    if (!changesData(sql))
+      return await this.repeat(options, route, (on) => run(on).catch(harmlessToRepeat));
+    if (!this.#settles) return await this.repeat(options, route, run);
+    return await this.#inOrder(options, route, (on, place) =>
+      this.#settled(on, place, sql, args, options).catch((error: unknown) => {
         throw withUndoneNote(error, sql);
-      });
-    });
+      }),
+    );
   }
 
   async #settled(
     on: Transactional<D>,
+    place: Place,
     sql: string,
     args: Args | undefined,
     options: CallOptions,
   ): Promise<ResultSet<D>> {
-    const results = await settledWrite(this.#database, on, {
+    const results = await settledWrite(this.#database, on, place, {
       statements: [{ sql, args }],
       options,
       isChecked: checkOf(this.#database, sql) !== undefined,
@@ -105,16 +109,17 @@ export class AdapterDatabase<D extends object = Row> {
     // The client refuses a batch with BEGIN, COMMIT or ROLLBACK, which in a transaction would act on that transaction.
     const isRecorded =
       this.#settles && writes && !statements.some(({ sql }) => CONTROL.has(classify(sql).kind));
-    return this.repeat(options, route, async (on) => {
-      if (!isRecorded) return await on.batch(statements, mode, options);
-      return await settledWrite(this.#database, on, {
+    if (!isRecorded)
+      return this.repeat(options, route, (on) => on.batch(statements, mode, options));
+    return this.#inOrder(options, route, (on, place) =>
+      settledWrite(this.#database, on, place, {
         statements,
         options,
         isChecked: false,
         inTransaction: (locked) =>
           this.#inTransaction(on, options, locked, (tx) => tx.batch(statements, options)),
-      });
-    });
+      }),
+    );
   }
 
   async begin(
@@ -152,6 +157,21 @@ export class AdapterDatabase<D extends object = Row> {
     );
   }
 
+  /** Like `repeat`, for a settled write. No later one overtakes it between its attempts. */
+  async #inOrder<T>(
+    options: CallOptions,
+    route: Route<D> | undefined,
+    attempt: (on: Transactional<D>, place: Place) => Promise<T>,
+  ): Promise<T> {
+    const order = writeOrderOf(this.#database);
+    const place = order.enter();
+    try {
+      return await this.repeat(options, route, (on) => attempt(on, place));
+    } finally {
+      order.leave(place);
+    }
+  }
+
   /** Runs a write in a transaction, so that its result has arrived here before the commit, whose answer may be lost. */
   async #inTransaction<T>(
     on: Transactional<D>,
@@ -160,8 +180,8 @@ export class AdapterDatabase<D extends object = Row> {
     write: (transaction: AdapterTransaction<D>) => Promise<T>,
   ): Promise<T> {
     const transaction = await this.#begin(on, 'write', { signal }).catch(notCommitted);
-    locked();
     try {
+      locked();
       const result = await write(transaction).catch(notCommitted);
       await transaction.commit().catch((error: unknown) => {
         if (hasUnknownOutcome(error)) throw error;

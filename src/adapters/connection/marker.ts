@@ -12,6 +12,7 @@ import { QuorateError, randomId, sharedValue, type Value } from '../../common/ba
 import { NOW_MS } from '../../common/sql/index.ts';
 import { repeating, withoutEffect } from './failover.ts';
 import { perDatabase } from './per-database.ts';
+import { writeOrderOf } from './write-order.ts';
 
 /** A marker's row is deleted after this long without a write, unless it is among the `MARKERS_MIN` newest. */
 const RETENTION_MS = 24 * 3_600_000;
@@ -261,6 +262,7 @@ export class Marker {
    * or `unknown` itself if no leader answers within the database's `timeoutMs`.
    */
   async settle(database: Transactional<object>, unknown: QuorateError): Promise<MarkerRow> {
+    writeOrderOf(database).interrupt();
     // A dedicated connection has ended with its leader. A session must learn how far the log has got.
     const place = 'inTransaction' in database ? databaseHandleOf(database) : database;
     const statements = [CREATE, [CANCEL, [this.#id, this.#number]], [READ, [this.#id]]] as const;

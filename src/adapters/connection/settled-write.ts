@@ -2,12 +2,9 @@ import { databaseHandleOf, type ResultSet, type Transactional } from '../../clie
 import { areLarge, LargeResults } from './large-results.ts';
 import { perDatabase } from './per-database.ts';
 import { hasOnlyCounters, lacksRounds, sendRecorded, type Write } from './recorded-batch.ts';
-import { WriteOrder } from './write-order.ts';
+import { type Place, writeOrderOf } from './write-order.ts';
 
-const writesOf = perDatabase('settled-writes', () => ({
-  order: new WriteOrder(),
-  large: new LargeResults(),
-}));
+const largeResultsOf = perDatabase('large-results', () => new LargeResults());
 
 export interface SettledWrite<D extends object> extends Write {
   /** Whether a write check must see it before the commit. */
@@ -23,10 +20,11 @@ export interface SettledWrite<D extends object> extends Write {
 export function settledWrite<D extends object>(
   database: Transactional<D>,
   on: Transactional<D>,
+  place: Place,
   write: SettledWrite<D>,
 ): Promise<ResultSet<D>[]> {
   const { statements, options, isChecked } = write;
-  const { order, large } = writesOf(database);
+  const large = largeResultsOf(database);
   const handle = databaseHandleOf(database);
   const { tracker } = handle.context;
   const hasResults = !hasOnlyCounters(write);
@@ -34,12 +32,13 @@ export function settledWrite<D extends object>(
   const cannotStore = (): boolean =>
     tracker.leading?.protocol === 'plain' || large.areExpected(statements);
   return handle.writeInSteps((step) =>
-    order.run(database, {
+    writeOrderOf(database).attempt(place, database, {
       options,
       step,
       needsTransaction: () => isChecked || (hasResults && cannotStore()),
-      needsRound: () => hasResults && !lacksRounds(tracker.leading),
-      sendBatch: (round) => step(() => sendRecorded(database, on, write, round)),
+      needsRoundId: () => hasResults && !lacksRounds(tracker.leading),
+      sendBatch: (round, options) =>
+        step(() => sendRecorded(database, on, { statements, options }, round)),
       noteRefused: () => large.note(statements, true),
       runTransaction: async (locked) => {
         const results = await step(() => write.inTransaction(locked));
