@@ -8,10 +8,12 @@ export type {
   KeyAction,
   MigrationDryRun,
   MigrationKind,
+  NeedlessRebuild,
   RowCountChange,
   SentStatement,
   TableFacts,
   TaskScope,
+  WrongDefault,
 } from '../common/migration-rules/public.ts';
 export { changeColumns } from './change-columns.ts';
 export {

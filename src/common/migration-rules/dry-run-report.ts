@@ -1,4 +1,5 @@
 import type { BrokenStatement } from './sent-statement.ts';
+import type { WrongDefault } from './wrong-default.ts';
 
 /** Time limit of the dry run of one database. */
 export const DRY_RUN_MS = 3_600_000;
@@ -38,6 +39,16 @@ export interface TableFacts {
   readonly lostRules: readonly string[];
 }
 
+/** @internal A rebuild that only adds columns. */
+export interface NeedlessRebuild {
+  /** As it is written. */
+  readonly table: string;
+  /** The ADD COLUMN statements for these columns. SQLite may refuse them on a table with rows. */
+  readonly statements: readonly string[];
+  /** Whether they would leave the columns in the same order as the rebuild. */
+  readonly isOrderSame: boolean;
+}
+
 /** @internal The tables and views that a migration touches, in lower case. '*' stands for all. */
 export interface Footprint {
   /** Those whose rows it may read, and those whose rows it may change. */
@@ -64,6 +75,10 @@ export interface MigrationDryRun {
   readonly cautions?: readonly string[] | undefined;
   /** @internal The tables that the migration names, and that existed before it. */
   readonly tables?: readonly TableFacts[] | undefined;
+  /** @internal */
+  readonly wrongDefaults?: readonly WrongDefault[] | undefined;
+  /** @internal */
+  readonly needlessRebuilds?: readonly NeedlessRebuild[] | undefined;
   /**
    * For a column change, the NOT NULL and COLLATE clauses that the new columns lack.
    * @internal

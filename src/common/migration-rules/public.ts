@@ -5,6 +5,7 @@ export type {
   Footprint,
   KeyAction,
   MigrationDryRun,
+  NeedlessRebuild,
   RowChange as RowCountChange,
   TableFacts,
 } from './dry-run-report.ts';
@@ -20,3 +21,4 @@ export type { NamespaceReport } from './schema-state.ts';
 export type { BrokenStatement, SentStatement } from './sent-statement.ts';
 export { SchemaTables, type Situation, type Trial } from './situation.ts';
 export type { Obstacle, OpenTask, ParticipantStatus, Presence, Wait } from './waits.ts';
+export type { WrongDefault } from './wrong-default.ts';

@@ -24,6 +24,8 @@ interface DryRunOptions {
   readonly repeatsAtOnce?: boolean | undefined;
   /** Counts no rows, tries no other order, and stops at `stallMs`. */
   readonly withoutCounts?: boolean;
+  /** Refuses a migration that gives existing rows a wrong JSON default. */
+  readonly guardsDefaults?: boolean;
   /** Begins with an empty database, and reports what each migration touches. */
   readonly fromScratch?: boolean;
   /** The migrations to try; default: all. */
@@ -59,6 +61,7 @@ export function dryRunRequest(
     statements,
     withoutRows,
     withoutCounts,
+    guardsDefaults: options.guardsDefaults,
     fromScratch,
     repeatable: migrations.repeatable || undefined,
     repeats,

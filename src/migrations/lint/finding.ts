@@ -2,11 +2,11 @@
 export type LintCode =
   | `D${1 | 2 | 3 | 4 | 5}`
   | `C${1 | 2 | 3}`
-  | `S${1 | 2 | 3 | 4 | 5}`
+  | `S${1 | 2 | 3 | 4 | 5 | 6}`
   | `N${1 | 2}`
   /** T1 (BEGIN or COMMIT in a migration) is no longer reported, because the leader removes these statements. */
   | `T${1 | 2 | 3 | 4 | 5 | 6}`
-  | `V${1 | 2 | 3 | 4}`
+  | `V${1 | 2 | 3 | 4 | 5}`
   | `O${1 | 2 | 3 | 4 | 5 | 6 | 7}`;
 
 /** One certain or possible problem. */

@@ -3,6 +3,7 @@ import { classify, splitStatements, textKeyFunction } from '../../common/sql/ind
 import type { Migrations } from '../define.ts';
 import { compareNumbers, numberOf } from '../numbers.ts';
 import type { Step } from '../steps.ts';
+import { definitionFindings } from './definitions.ts';
 import { finding, type LintFinding } from './finding.ts';
 import { Review } from './review.ts';
 
@@ -15,7 +16,7 @@ export function lintTried(
   tried: readonly MigrationDryRun[] = [],
   only?: ReadonlySet<string>,
 ): LintFinding[] {
-  const tables = new Map(tried.map((each) => [each.name, each.tables]));
+  const results = new Map(tried.map((each) => [each.name, each]));
   const findings: LintFinding[] = [];
   const withoutStatedKind: Step[] = [];
   let highest: { readonly name: string; readonly number: readonly bigint[] } | undefined;
@@ -38,7 +39,9 @@ export function lintTried(
     if (step.kind === undefined) withoutStatedKind.push(step);
     if (step.step === 'sql' && isBlankText(step.sql)) findings.push(empty(name));
     const later = steps.slice(at + 1).filter((each) => each !== undefined);
-    findings.push(...new Review(step, tables.get(name), later).findings());
+    const result = results.get(name);
+    findings.push(...new Review(step, result?.tables, later).findings());
+    if (result !== undefined) findings.push(...definitionFindings(result));
   }
   return [...findings, ...withoutKind(withoutStatedKind), ...firstTextKey(migrations, only)];
 }

@@ -16,7 +16,11 @@ const RETRY_MS = 250;
 const TOO_SLOW = new Set(['TIMEOUT', 'SNAPSHOT_TOO_OLD']);
 
 /** The options of a dry run that decides whether a release may go ahead. */
-export const DECIDING = { passesFunctions: true, withoutCounts: true } as const;
+export const DECIDING = {
+  passesFunctions: true,
+  withoutCounts: true,
+  guardsDefaults: true,
+} as const;
 
 export interface DryRunOutcome extends Pick<Trial, 'outcome' | 'text' | 'outageMs' | 'online'> {
   /** The migration that has failed, and its error code. */

@@ -29,6 +29,8 @@ export interface DueMigration {
    * in the same transaction, so that none of them finds the new tables without their triggers and views.
    */
   readonly repeatsAtOnce?: boolean | undefined;
+  /** Whether the database follows a template, which has applied the migration first. */
+  readonly isTenant?: boolean | undefined;
   /** See `replayDigest`; undefined unless the database is a tenant. */
   readonly replay?: string | undefined;
 }
@@ -60,6 +62,7 @@ export function releaseOf(due: DueMigration): Release {
     const only = new Set([...names, ...contracts.map(({ name }) => name)]);
     return dryRunRequest(migrations, 'with rows', {
       ...DECIDING,
+      guardsDefaults: !due.isTenant,
       only,
       others,
       repeats,

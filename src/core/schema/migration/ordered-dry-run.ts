@@ -39,6 +39,7 @@ import { changeOfStep } from './column-change/steps.ts';
 import type { LockOut } from './compatibility.ts';
 import type { MigrationContext, RunningMigration } from './context.ts';
 import { DryRunContracts } from './dry-run-contracts.ts';
+import { definitionCheck } from './dry-run-definitions.ts';
 import { isMeasuring, measuredChanges, measuring } from './dry-run-measures.ts';
 import { nextInOrder, type Order } from './dry-run-order.ts';
 import { notReached, skipped, stallOf, summaryOf } from './dry-run-results.ts';
@@ -355,7 +356,8 @@ class OrderedDryRun {
         result.keyActions = undefined;
       return execute();
     };
-    const checks = [report, (): MigrationCheck => ({ follow: aroundStatement })];
+    const definitions = definitionCheck(this.#request, result);
+    const checks = [report, definitions, (): MigrationCheck => ({ follow: aroundStatement })];
     const context = { store, program, entry, request, clock, checks, startedMs: clock.wallMs() };
     const { batch } = step;
     this.#written = 0;

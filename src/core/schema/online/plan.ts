@@ -7,6 +7,7 @@ import { STATEMENT_CHECKS } from '../migration/checks/all-checks.ts';
 import { Checks } from '../migration/checks/check.ts';
 import type { RunningSql } from '../migration/context.ts';
 import { namesInExpression } from '../migration/generated-columns.ts';
+import { defaultClause } from '../migration/judgement/default-values.ts';
 import { runScript } from '../migration/run-script.ts';
 import { createObjects, scratchPages, withScratch } from '../migration/schema-copy.ts';
 import { prepare } from '../migration/schema-transaction.ts';
@@ -154,11 +155,9 @@ function refuseLayout(plan: Omit<TablePlan, 'filling' | 'kept' | 'checks' | 'con
 function defaultOf(sql: InternalSql, table: TableShape, column: ColumnShape): string {
   const { fallback, written } = column;
   if (fallback === undefined) return 'null';
-  // The pragma omits the parentheses around an expression, but a word that stands for a string must have none.
-  const expression = wordsOf(fallback).length === 1 ? fallback : `(${fallback})`;
   const value = addedValue(
     sql,
-    `value default ${expression}`,
+    `value ${defaultClause(fallback)}`,
     { others: [], isStrict: false },
     true,
   );

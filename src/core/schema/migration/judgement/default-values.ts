@@ -29,9 +29,12 @@ export function fitsType(
   fallback: string,
 ): boolean {
   const type = change.after.tables.get(table)?.columns.get(column)?.type;
-  // The pragma omits the parentheses around an expression, but a word that stands for a string must have none.
-  const value = wordsOf(fallback).length === 1 ? fallback : `(${fallback})`;
-  return acceptsDefaultRow(change, table, [`value ${type} default ${value}`]);
+  return acceptsDefaultRow(change, table, [`value ${type} ${defaultClause(fallback)}`]);
+}
+
+/** The pragma omits the parentheses around an expression, but a word that stands for a string must have none. */
+export function defaultClause(fallback: string): string {
+  return wordsOf(fallback).length === 1 ? `default ${fallback}` : `default (${fallback})`;
 }
 
 /** Whether a table with these columns and constraints, and as strict as the real one, accepts a row of defaults. */
