@@ -103,3 +103,14 @@ test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
   },
   LIMIT_MS,
 );
+
+test.skipIf(installed.code !== 0 && !interoperabilityRequired)(
+  "the advice on Prisma's JSON defaults and rebuilds gives the rows and the schema that Prisma expects",
+  async () => {
+    const program = [join(root, 'prisma-advice.mjs'), join(checkout, 'bin/quorate.js')];
+    const { code, output } = await runCommand([...NODE, ...program], INSTALLING);
+    expect(code, output).toBe(0);
+    expect(output).toContain('all advice holds');
+  },
+  LIMIT_MS,
+);

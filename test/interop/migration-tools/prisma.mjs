@@ -6,8 +6,12 @@ import { withPlain } from './plain.mjs';
 
 export const kinds = [...COMMON_KINDS, 'change action'];
 
-const adapter = bindMigrationAwareSqlAdapterFactory(new PrismaBetterSqlite3({ url: ':memory:' }));
-const engine = await SchemaEngine.new({}, () => undefined, adapter);
+function engineOn(url) {
+  const adapter = bindMigrationAwareSqlAdapterFactory(new PrismaBetterSqlite3({ url }));
+  return SchemaEngine.new({}, () => undefined, adapter);
+}
+
+const inMemory = await engineOn(':memory:');
 const ACTIONS = {
   cascade: 'Cascade',
   'set null': 'SetNull',
@@ -37,21 +41,29 @@ function schemaOf(model) {
     ];
     return [`model ${name} {`, ...fields, isIndexed ? '@@index([label])' : '', '}'].join('\n');
   });
+  return datamodelOf(models);
+}
+
+export function datamodelOf(models) {
   const content = ['datasource db {\nprovider = "sqlite"\n}', ...models].join('\n');
   return { tag: 'schemaDatamodel', files: [{ path: 'schema.prisma', content }] };
 }
 
 /** Does what `prisma migrate diff --script` does. */
-export async function generate({ before, after }) {
+export async function diff(from, to, engine = inMemory) {
   const filters = { externalTables: [], externalEnums: [] };
-  const { stdout } = await engine.diff({
-    from: schemaOf(before),
-    to: schemaOf(after),
-    script: true,
-    exitCode: null,
-    filters,
-  });
+  const { stdout } = await engine.diff({ from, to, script: true, exitCode: null, filters });
   return stdout;
+}
+
+/** Returns the migration that Prisma would write for the database in a file. */
+export async function diffFromFile(file, to) {
+  const from = { ...to, tag: 'schemaDatasource', configDir: '.' };
+  return diff(from, to, await engineOn(`file:${file}`));
+}
+
+export function generate({ before, after }) {
+  return diff(schemaOf(before), schemaOf(after));
 }
 
 const scriptOf = ({ generated, appended }) =>
