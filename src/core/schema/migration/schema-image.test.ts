@@ -104,11 +104,13 @@ test('an empty database is shared, and keeps nothing of what its users do', () =
     const host = sql.connection;
     const get = () => EmptyDatabase.of(host, storedSchema(sql), readDefinitions(sql));
     const facts = get().use(host, factsOf);
-    get().use(host, ({ connection }) => {
-      connection.execute("insert into keyed values ('a', 1); drop table without; commit");
-    });
+    for (const more of ['create temp table t (a)', 'pragma foreign_keys = 0', 'commit', '']) {
+      get().use(host, ({ connection }) => {
+        connection.execute(`insert into keyed values ('a', 1); drop table without; ${more}`);
+      });
+      expect(get().use(host, factsOf), more).toEqual(facts);
+    }
     expect(get()).toBe(get());
-    expect(get().use(host, factsOf)).toEqual(facts);
   });
 });
 

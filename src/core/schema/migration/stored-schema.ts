@@ -1,5 +1,6 @@
-import { BoundedCache } from '../../../common/base/index.ts';
+import { fingerprintOf } from '../../../common/migration-rules/index.ts';
 import { type InternalSql, text } from '../../engine/index.ts';
+import { DefinitionCache, SCHEMAS } from './definition-cache.ts';
 
 /** A row of `sqlite_schema` without its root page. The index of a constraint has the definition ''. */
 export type SchemaRow = readonly [
@@ -17,28 +18,7 @@ const ROWS = 'select type, name, tbl_name, sql, cast(rowid as text) from main.sq
 /** One value that determines all rows. Reading it takes a fraction of the time. */
 const CONTENT = `select group_concat(rowid || ' ' || ifnull(sql, name), char(0)) from main.sqlite_schema`;
 
-const REMEMBERED_CHARACTERS = 4_000_000;
-const SCHEMAS_MAX = 8;
-
-/** Remembers what was last derived from whole schemas, by a text that has all their definitions. */
-export class RecentSchemas<T> {
-  /** One cache for each instance of SQLite, so that the work of a simulated node does not depend on earlier ones. */
-  readonly #caches = new WeakMap<object, BoundedCache<string, T>>();
-
-  get(library: object, content: string, derive: () => T): T {
-    const cache = this.#caches.getOrInsertComputed(
-      library,
-      () => new BoundedCache<string, T>(REMEMBERED_CHARACTERS),
-    );
-    const known = cache.get(content);
-    if (known !== undefined) return known;
-    const derived = derive();
-    cache.set(content, derived, Math.max(content.length, REMEMBERED_CHARACTERS / SCHEMAS_MAX));
-    return derived;
-  }
-}
-
-const schemas = new RecentSchemas<StoredSchema>();
+const schemas = new DefinitionCache<StoredSchema>(SCHEMAS);
 
 /** Reads the schema row by row, which also works with the restrictions of a fast path. */
 export function readSchemaRows(sql: InternalSql): StoredSchema {
@@ -53,7 +33,7 @@ export function readSchemaRows(sql: InternalSql): StoredSchema {
  */
 export function storedSchema(sql: InternalSql): StoredSchema {
   const content = text(sql.first(CONTENT)?.[0]);
-  return schemas.get(sql.connection.library, content, () => readSchemaRows(sql));
+  return schemas.remember(sql.connection, content, () => readSchemaRows(sql));
 }
 
 /** Returns a function that calls `derive` once for each schema. The result may depend on nothing but the schema. */
@@ -63,3 +43,10 @@ export function oncePerSchema<T, Rest extends unknown[]>(
   const known = new WeakMap<StoredSchema, T>();
   return (schema, ...rest) => known.getOrInsertComputed(schema, () => derive(schema, ...rest));
 }
+
+/** Returns the rows that have a definition. */
+export const definedRows = oncePerSchema((schema) =>
+  schema.filter(([, , , definition]) => definition !== ''),
+);
+
+export const fingerprintOfStored = oncePerSchema((schema) => fingerprintOf(definedRows(schema)));

@@ -41,6 +41,8 @@ export class TableTracker {
   readonly #tables = new Map<string, TrackedTable>();
   /** The dropped tables from before the migration, by their last name, folded. */
   readonly #dropped = new Map<string, TrackedTable>();
+  /** The result of `successor` for all tables; undefined = not known since the last change. */
+  #successors: ReadonlyMap<string | undefined, TrackedTable> | undefined;
   /** Whether a statement may have done something that `#tables` does not show yet. */
   #isBehind = false;
   /** How often a statement has changed the columns of any table. */
@@ -86,7 +88,8 @@ export class TableTracker {
 
   /** Returns the table that the one of this name before the migration has become; undefined if it was dropped. */
   successor(oldName: string): TrackedTable | undefined {
-    return [...this.#tables.values()].find(({ origin }) => origin?.name === oldName);
+    this.#successors ??= new Map(this.#tables.values().map((each) => [each.origin?.name, each]));
+    return this.#successors.get(oldName);
   }
 
   get tableNames(): NewNames {
@@ -121,6 +124,7 @@ export class TableTracker {
 
   #update(): void {
     this.#isBehind = false;
+    this.#successors = undefined;
     const rows = this.#sql
       .texts`select cast(rowid as text), name, sql from main.sqlite_schema where type = 'table'`;
     const existing = new Set(rows.map(([row]) => row));

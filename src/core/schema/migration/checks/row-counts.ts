@@ -2,7 +2,7 @@ import { failureOf, QuorateError, SQLITE } from '../../../../common/base/index.t
 import { CHANGE_PREFIX, mayLose } from '../../../../common/migration-rules/index.ts';
 import { changeOf, foldCase, quoteIdentifier, wordsOf } from '../../../../common/sql/index.ts';
 import type { InternalSql } from '../../../engine/index.ts';
-import type { Catalog, SchemaObject } from '../catalog.ts';
+import { type Catalog, mentions, type SchemaObject } from '../catalog.ts';
 import type { GuardedSql } from '../context.ts';
 import type { NewNames } from '../table-tracker.ts';
 import { affectedNames, namesRemoval, writingWords } from './affected-tables.ts';
@@ -108,7 +108,7 @@ function atRisk(
     !name.startsWith(CHANGE_PREFIX) && reached.has(table) && namesRemoval(words);
   const mayDelete =
     namesRemoval(names) ||
-    tables.some(({ words }) => words.has('replace')) ||
+    tables.some((table) => mentions(table, 'replace')) ||
     triggers.some(deletes);
   return mayDelete ? tables : [];
 }

@@ -56,8 +56,12 @@ export function followsParent({ onDelete, onUpdate }: ForeignKey): boolean {
   return !REFUSING.has(onDelete) || !REFUSING.has(onUpdate);
 }
 
-function identity({ child, from, parent, to }: ForeignKey): string {
-  return JSON.stringify([child, from, parent, to]);
+/** Schemas share the keys of their unchanged tables. */
+const identities = new WeakMap<ForeignKey, string>();
+
+function identity(key: ForeignKey): string {
+  const { child, from, parent, to } = key;
+  return identities.getOrInsertComputed(key, () => JSON.stringify([child, from, parent, to]));
 }
 
 function labelOf({ child, from }: ForeignKey, { userTables, tables }: Catalog): string {
