@@ -33,6 +33,8 @@ export interface MigrateTask {
   readonly kind: 'migrate';
   readonly migrations: Migrations;
   readonly step: Step;
+  /** Set if it follows another migration without a registration in between: the schema version after that one. */
+  readonly version?: number;
 }
 
 /** Run the repeatable SQL (triggers, views) of a namespace. `again`: this instance has run it before. */
@@ -48,8 +50,11 @@ export type TaskResult =
   | { readonly kind: 'registered'; readonly registered: Registered }
   /** `lists`: the migration lists, if the comparison has changed them. */
   | { readonly kind: 'compared'; readonly lists: readonly Migrations[] | undefined }
-  /** 'other': another instance was faster. 'postponed': a `before` hook has not finished, or batches are left. */
-  | { readonly kind: 'migrated'; readonly by: 'self' | 'other' | 'postponed' }
+  /**
+   * 'image': the leader has copied the result of this and all later migrations. 'other': another instance was faster.
+   * 'postponed': a `before` hook has not finished, or batches are left.
+   */
+  | { readonly kind: 'migrated'; readonly by: 'self' | 'image' | 'other' | 'postponed' }
   | { readonly kind: 'repeated' }
   /** `refusal`: a policy says to give up waiting. */
   | { readonly kind: 'hooked'; readonly refusal: QuorateError | undefined }
@@ -74,6 +79,10 @@ export interface Round {
   readonly queue: readonly (MigrateTask | RepeatTask)[];
   /** Whether a migration was applied since the last registration. */
   readonly hasMigrated: boolean;
+  /** Whether the round has found a database without migrations. */
+  readonly isBuilding: boolean;
+  /** The error of a migration that was sent without a registration. It is handled after the next one. */
+  readonly early: MigrationError | undefined;
   /** Whether repeatable SQL had to be left for a later round. */
   readonly hasSkipped: boolean;
   readonly blocked: readonly MigrationError[];
@@ -104,6 +113,8 @@ export interface CoordinatorState {
 export const NEW_ROUND: Round = {
   queue: [],
   hasMigrated: false,
+  isBuilding: false,
+  early: undefined,
   hasSkipped: false,
   blocked: [],
   isRepaired: false,

@@ -42,8 +42,9 @@ function error(code: string): TaskResult {
 function run(
   inputs: readonly (TaskResult | Notice)[],
   mode: CoordinatorState['mode'] = 'coordinate',
+  list = LIST,
 ) {
-  let state = initialState(mode, [LIST]);
+  let state = initialState(mode, [list]);
   const tasks: string[] = [];
   const events: SchemaEvent['kind'][] = [];
   for (const input of inputs) {
@@ -62,6 +63,39 @@ test('a round applies what is pending, then the repeatable SQL, and serves', () 
     tasks: 'migrate register compare repeat hooks pause',
     events: 'registered registered serving',
     state: { applied: ['app 0001'], repeatable: 'done' },
+  });
+});
+
+const MIGRATED: TaskResult = { kind: 'migrated', by: 'self' };
+const FILES = ['0001', '0002', '0003'].map((name) =>
+  sqlMigration(name, `create table t${name} (a)`),
+);
+const THREE = defineMigrations({ entries: FILES });
+const AT_ONE = registered({ canServe: false, code: 'SCHEMA_TOO_OLD', pending: ['0002'] });
+
+test('a new database gets consecutive files without a registration in between', () => {
+  expect(run([BEHIND, MIGRATED, MIGRATED, MIGRATED], 'coordinate', THREE)).toMatchObject({
+    tasks: 'migrate migrate migrate register',
+    state: { applied: ['app 0001', 'app 0002', 'app 0003'] },
+  });
+});
+
+test('it registers again if the database is in use, another has migrated it, or a contract is due', () => {
+  const tasksOf = (inputs: readonly TaskResult[], list = THREE) =>
+    run(inputs, 'coordinate', list).tasks;
+  expect(tasksOf([AT_ONE, SAME, MIGRATED])).toBe('compare migrate register');
+  expect(tasksOf([BEHIND, { kind: 'migrated', by: 'other' }])).toBe('migrate register');
+  expect(tasksOf([BEHIND, { kind: 'migrated', by: 'image' }])).toBe('migrate register');
+  const contract = sqlMigration('0001z', 'drop table t0001', { kind: 'contract' });
+  const withContract = defineMigrations({ entries: FILES.toSpliced(1, 0, contract) });
+  expect(tasksOf([BEHIND, MIGRATED], withContract)).toBe('migrate register');
+});
+
+test('a later file that fails is reported with the version before it, and not sent twice', () => {
+  const inputs = [BEHIND, MIGRATED, error('MIGRATION_FAILED'), AT_ONE, SAME, HOOKED];
+  expect(run(inputs, 'coordinate', THREE)).toMatchObject({
+    tasks: 'migrate migrate register compare hooks pause',
+    events: 'registered registered failed refused',
   });
 });
 
