@@ -139,6 +139,10 @@ test.each([
   ['insert into token (expires, created) values (null, 1), (null, ?)', 'unixepoch(?)'],
   ['insert into token values (null, null, ?)', 'unixepoch(?)'],
   ['insert into token (id) values (1) on conflict do update set created = ?', 'unixepoch(?)'],
+  [
+    'insert into token (id) values (1) on conflict do update set expires = max(excluded.created, ?)',
+    'unixepoch(?)',
+  ],
   ['update or ignore token as t set created = ?', 'unixepoch(?)'],
   ['select created as c from token where c < ?', 'unixepoch(?)'],
   ['select * from booking where julianday(starts) < ?', 'julianday(?)'],
@@ -299,4 +303,31 @@ test('a statement is judged anew when its table has changed', async () => {
   await expect(store()).rejects.toMatchObject(REFUSED);
   await db.executeMultiple('drop table note; create table note (at)');
   await expect(store()).resolves.toMatchObject({ rowsAffected: 1 });
+});
+
+test('other SQL is judged anew too, after a rollback and beside a temporary table', async () => {
+  await using connection = await db.connection();
+  let count = 0;
+  const store = () => connection.execute(`insert into memo values (${count++}, ?)`, [PAST]);
+  const timed = 'memo (id, at default (unixepoch()))';
+  await connection.execute('create table memo (id, at)');
+  for (const [change, undo] of [
+    [['begin', 'drop table memo', `create table ${timed}`], 'rollback'],
+    [[`create temp table ${timed}`], 'drop table temp.memo'],
+  ] as const) {
+    await store();
+    for (const sql of change) await connection.execute(sql);
+    await expect(store()).rejects.toThrow('write unixepoch(?)');
+    await connection.execute(undo);
+  }
+  await store();
+  await db.executeMultiple(`drop table memo; create table ${timed}`);
+  await expect(store()).rejects.toThrow('write unixepoch(?)');
+});
+
+test('a Date in place of a day is refused, since it would miss that day in a column of days', async () => {
+  const sql = "select * from (select '2020-01-01' as day) where day >= coalesce(?, date('now'))";
+  await expect(db.query(sql, [PAST])).rejects.toThrow('write date(?) in place');
+  expect(await db.query(sql, [PAST], { dates: 'iso' })).toHaveLength(0);
+  expect(await db.query(sql.replace('?', 'date(?)'), [PAST])).toHaveLength(1);
 });

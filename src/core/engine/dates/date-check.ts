@@ -2,6 +2,7 @@ import { QuorateError, SQLITE } from '../../../common/base/index.ts';
 import {
   foldCase,
   hasExpandedYear,
+  insertTarget,
   isBoundDate,
   isBoundDay,
   quoteText,
@@ -12,12 +13,13 @@ import type { Execution } from '../execution.ts';
 import { outlineOf, parameterNumbers } from './clauses.ts';
 import { convertedParameters, DATE_FUNCTIONS, DATE_KEYWORDS } from './date-functions.ts';
 import { type Meetings, timesMet } from './parameter-flow.ts';
-import { SchemaTimes } from './schema-times.ts';
+import type { SchemaTimes } from './schema-times.ts';
 import {
   accessesOf,
   type CompilingConnection,
   tablesOf,
   timestampSourceIn,
+  type UsedTable,
 } from './sqlite-timestamps.ts';
 import { formatOf, type TimeSource } from './time-formats.ts';
 
@@ -29,15 +31,20 @@ export interface DateRisks extends Meetings {
   readonly converted: ReadonlySet<number>;
 }
 
+export interface CheckingConnection extends CompilingConnection {
+  /** That of the schema for which the last statement was compiled. */
+  readonly schemaTimes: SchemaTimes;
+}
+
 /**
  * Returns the risks of a statement; null if it has none. Compiles the statement once more, so that statements without a
  * `Date` pay nothing. Throws SQLite's errors.
  */
-export function dateRisksOf(connection: CompilingConnection, sql: string): DateRisks | null {
+export function dateRisksOf(connection: CheckingConnection, sql: string): DateRisks | null {
   const accesses = accessesOf(connection, sql);
-  const schema = new SchemaTimes(connection);
-  const timestamps = timestampSourceIn(connection, sql, accesses);
-  if (timestamps === undefined && !mayUseTimes(accesses, schema)) return null;
+  const schema = connection.schemaTimes;
+  const timestamps = timestampSourceIn(connection, schema, sql, accesses);
+  if (timestamps === undefined && !mayUseTimes(sql, accesses, schema)) return null;
   const words = wordsOf(sql);
   const numbers = parameterNumbers(sql, words);
   const meetings = timesMet(outlineOf(words, numbers), schema);
@@ -54,18 +61,37 @@ function withRisks(risks: DateRisks): DateRisks | null {
   return met.size > 0 || misconverted.size > 0 || timestamps !== undefined ? risks : null;
 }
 
-function mayUseTimes(accesses: readonly AuthorizerRequest[], schema: SchemaTimes): boolean {
-  const callsDateFunction = accesses.some(({ action, second = '' }) => {
+/** Whether any time can reach the statement. That is much cheaper to find out than what its parameters meet. */
+function mayUseTimes(
+  sql: string,
+  accesses: readonly AuthorizerRequest[],
+  schema: SchemaTimes,
+): boolean {
+  const text = foldCase(sql);
+  const callsDateFunction = accesses.some(({ action, second = '', source }) => {
     const name = foldCase(second);
-    return action === ACTION.FUNCTION && (DATE_FUNCTIONS.has(name) || DATE_KEYWORDS.has(name));
+    const isOfDates = DATE_FUNCTIONS.has(name) || DATE_KEYWORDS.has(name);
+    // SQLite also reports the calls in the defaults that an INSERT uses.
+    return action === ACTION.FUNCTION && isOfDates && (source !== undefined || text.includes(name));
   });
-  const mayHaveTimes = ({ name }: { readonly name: string }): boolean =>
-    schema
-      .columnsOf(name)
-      .some(
-        ({ time, formula }) => formula !== undefined || (time !== undefined && time.kind !== 'iso'),
-      );
-  return callsDateFunction || tablesOf(accesses).some(mayHaveTimes);
+  const usesTimes = (table: UsedTable): boolean =>
+    schema.columnsOf(table.name).some(({ name, time, formula }) => {
+      const mayBeTime = formula !== undefined || (time !== undefined && time.kind !== 'iso');
+      return mayBeTime && mayUse(text, table, name);
+    });
+  return callsDateFunction || tablesOf(accesses).some(usesTimes);
+}
+
+/** The authorizer reports neither the columns that an INSERT fills, nor those of `excluded`. `sql` is in lower case. */
+function mayUse(sql: string, { columns, isInserted }: UsedTable, column: string): boolean {
+  if (columns.values().some((each = '') => foldCase(each) === column)) return true;
+  if (isInserted && insertTarget(sql)?.columns?.has(column) !== false) return true;
+  return sql.includes(column);
+}
+
+/** Whether `checkDate` may refuse a value of this parameter. */
+export function isAtRisk({ met, misconverted, timestamps }: DateRisks, parameter: number): boolean {
+  return timestamps !== undefined || met.has(parameter) || misconverted.has(parameter);
 }
 
 /** Throws PARAMETERS if the value of a parameter is a `Date` or a `Temporal.PlainDate` that is at risk. */

@@ -1,4 +1,4 @@
-import { foldCase, isAt, type Word } from '../../../common/sql/index.ts';
+import { find, foldCase, isAt, type Word, wordsOf } from '../../../common/sql/index.ts';
 
 /** SQLite's functions that read a time in any format, each with the positions of the arguments that are times. */
 export const DATE_FUNCTIONS: ReadonlyMap<string, readonly number[]> = new Map([
@@ -39,4 +39,9 @@ function isTimeArgument(words: readonly Word[], at: number): boolean {
   const opening = at - 1 - 2 * position;
   const positions = DATE_FUNCTIONS.get(words[opening - 1]?.text);
   return isAt(words, opening, '(') && positions?.includes(position) === true;
+}
+
+export function callsTimestamp(sql: string): boolean {
+  const words = wordsOf(sql);
+  return find(words, ['current_timestamp']) >= 0 || find(words, ['datetime', '(']) >= 0;
 }

@@ -1,7 +1,9 @@
+import { BoundedCache } from '../../../common/base/index.ts';
 import { foldCase, wordsOf } from '../../../common/sql/index.ts';
 import type { Execution } from '../execution.ts';
 import { NestedQuery, SqlError } from '../nested-query.ts';
 import { inside, itemsOf, keywordOf, nameOf, outlineOf, type Part } from './clauses.ts';
+import { callsTimestamp } from './date-functions.ts';
 import type { Schema, TableColumn } from './parameter-flow.ts';
 import { kindOfTime, type TimeKind } from './time-formats.ts';
 
@@ -11,13 +13,21 @@ const COLUMNS = `select json_array(name, type, ifnull(dflt_value, ''), hidden)
 /** The declared types that have no numeric affinity. */
 const KEEPS_STRINGS = /^(?:any)?$|char|clob|text|blob/i;
 
+const DEFAULTS =
+  'select json_array(name, dflt_value) from pragma_table_xinfo(?1, ?2) where dflt_value is not null';
+const REMEMBERED_CHARACTERS = 10_000;
+
+export type Default = readonly [column: string, expression: string];
 type ColumnRow = [name: string, type: string, expression: string, isGenerated: number];
 
-/** Looks up the tables and views of one statement, and which of their columns have times. */
+/** Looks up tables and views, and which of their columns have times. It remembers them, so it is valid for one schema. */
 export class SchemaTimes implements Schema {
   readonly #connection: Execution;
   readonly #tables = new Map<string, readonly TableColumn[]>();
-  readonly #expressions = new Map<string, TimeKind | undefined>();
+  readonly #views = new Map<string, readonly Part[] | undefined>();
+  readonly #timestamps = new Map<string, readonly Default[]>();
+  /** Statements can have any number of expressions. Null = it gives no time. */
+  readonly #expressions = new BoundedCache<string, TimeKind | null>(REMEMBERED_CHARACTERS);
 
   constructor(connection: Execution) {
     this.#connection = connection;
@@ -40,14 +50,25 @@ export class SchemaTimes implements Schema {
     );
   }
 
+  /** Returns the columns of a table whose default is one of SQLite's own timestamps. */
+  timestampsOf(schema: string, table: string): readonly Default[] {
+    return this.#timestamps.getOrInsertComputed(`${schema}.${table}`, () =>
+      ask(this.#connection, DEFAULTS, table, schema)
+        .map((row): Default => JSON.parse(row))
+        .filter(([, expression]) => callsTimestamp(expression)),
+    );
+  }
+
   viewOf(name: string): readonly Part[] | undefined {
-    return this.#definitionOf('view', name);
+    return this.#views.getOrInsertComputed(name, () => this.#definitionOf('view', name));
   }
 
   kindOf(expression: string): TimeKind | undefined {
-    return this.#expressions.getOrInsertComputed(expression, () =>
-      kindOfTime(this.#connection, expression),
-    );
+    const known = this.#expressions.get(expression);
+    if (known !== undefined) return known ?? undefined;
+    const kind = kindOfTime(this.#connection, expression);
+    this.#expressions.set(expression, kind ?? null, expression.length);
+    return kind;
   }
 
   #formulaOf(table: string, column: string): readonly Part[] {

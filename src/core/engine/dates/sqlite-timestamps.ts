@@ -1,8 +1,9 @@
 import { utf8 } from '../../../common/base/index.ts';
-import { find, foldCase, wordsOf } from '../../../common/sql/index.ts';
+import { foldCase } from '../../../common/sql/index.ts';
 import { ACTION, type AuthorizerRequest } from '../authorizer.ts';
 import type { Execution } from '../execution.ts';
-import { ask } from './schema-times.ts';
+import { callsTimestamp } from './date-functions.ts';
+import { ask, type Default, SchemaTimes } from './schema-times.ts';
 import type { TimeSource } from './time-formats.ts';
 
 /*
@@ -18,8 +19,6 @@ const FUNCTIONS: ReadonlyMap<string, string> = new Map([
 ]);
 const TABLE_ACTIONS: ReadonlySet<number> = new Set([ACTION.READ, ACTION.INSERT, ACTION.UPDATE]);
 const INTERNAL_PREFIX = '__quorate_';
-const DEFAULTS =
-  'select json_array(name, dflt_value) from pragma_table_xinfo(?1, ?2) where dflt_value is not null';
 /** The columns that can be at neither end of a foreign key. */
 const DATA_COLUMNS = `
   select name from pragma_table_xinfo(?1, ?2) where not pk
@@ -34,9 +33,7 @@ export interface CompilingConnection extends Execution {
   ): { release(): void } | undefined;
 }
 
-type Default = readonly [column: string, expression: string];
-
-interface UsedTable {
+export interface UsedTable {
   readonly schema: string;
   readonly name: string;
   /** The columns that are read or updated. */
@@ -46,17 +43,19 @@ interface UsedTable {
 
 /** Whether a statement uses SQLite's own timestamps. Throws SQLite's errors. */
 export function usesTimestamps(connection: CompilingConnection, sql: string): boolean {
-  return timestampSourceIn(connection, sql, accessesOf(connection, sql)) !== undefined;
+  const accesses = accessesOf(connection, sql);
+  return timestampSourceIn(connection, new SchemaTimes(connection), sql, accesses) !== undefined;
 }
 
 /** Returns where a statement gets SQLite's own timestamps from, if it uses any. */
 export function timestampSourceIn(
   connection: Execution,
+  times: SchemaTimes,
   sql: string,
   accesses: readonly AuthorizerRequest[],
 ): TimeSource | undefined {
   for (const table of tablesOf(accesses)) {
-    const [column, expression] = usedTimestampColumn(connection, table) ?? [];
+    const [column, expression] = usedTimestampColumn(connection, times, table) ?? [];
     if (expression !== undefined)
       return { name: `${table.name}.${column}`, isColumn: true, expression };
   }
@@ -103,11 +102,13 @@ export function tablesOf(accesses: readonly AuthorizerRequest[]): UsedTable[] {
  * Returns a column whose default is a timestamp. A table of which only keys are used does not count, since the
  * authorizer also reports what foreign keys check and change.
  */
-function usedTimestampColumn(connection: Execution, table: UsedTable): Default | undefined {
+function usedTimestampColumn(
+  connection: Execution,
+  times: SchemaTimes,
+  table: UsedTable,
+): Default | undefined {
   const { name, schema } = table;
-  const timestamps = ask(connection, DEFAULTS, name, schema)
-    .map((row): Default => JSON.parse(row))
-    .filter(([, expression]) => callsTimestamp(expression));
+  const timestamps = times.timestampsOf(schema, name);
   if (timestamps.length === 0) return undefined;
   const isUsed = (column: string): boolean => table.columns.has(column);
   const used = timestamps.find(([column]) => isUsed(column));
@@ -115,9 +116,4 @@ function usedTimestampColumn(connection: Execution, table: UsedTable): Default |
   return table.isInserted || ask(connection, DATA_COLUMNS, name, schema).some(isUsed)
     ? timestamps[0]
     : undefined;
-}
-
-export function callsTimestamp(sql: string): boolean {
-  const words = wordsOf(sql);
-  return find(words, ['current_timestamp']) >= 0 || find(words, ['datetime', '(']) >= 0;
 }

@@ -16,7 +16,7 @@ import {
   type TextRun,
   type TextWork,
 } from '../../../common/wire/index.ts';
-import type { Connection, DoubleQuotes, Statement } from '../../engine/index.ts';
+import type { Connection, DoubleQuotes, PackedRows, Statement } from '../../engine/index.ts';
 import type { Described, RowFormat, RowMode, Submit } from '../messages.ts';
 
 /** Iterates over the SQL statements of a request, which may be a single statement, a script or a batch. */
@@ -172,15 +172,16 @@ export class BatchCursor implements WorkCursor {
     return readParameters(this.#parameters).context?.counters !== undefined;
   }
 
-  /** Whether the values of the current statement must go through `bind`, which looks for dates among them. */
+  /** Whether the values of the current statement are checked for dates, even if they have no context. */
   #checksDates(): boolean {
     return this.#checked.size > 0 && this.#checked.has(this.sql);
   }
 
-  /** The encoded parameters of the batch's next statements, as far as they repeat its SQL and need no `bind`. */
-  get rest(): { readonly bytes: Uint8Array; readonly offset: number; readonly count: number } {
-    const count = this.#checksDates() ? 0 : this.#runs[this.#run].count - this.#inRun;
-    return { bytes: this.#parameters.bytes, offset: this.#start, count };
+  /** The encoded parameters of the batch's next statements, as far as they repeat its SQL. */
+  get rest(): Omit<PackedRows, 'add'> {
+    const { bytes } = this.#parameters;
+    const count = this.#runs[this.#run].count - this.#inRun;
+    return { bytes, offset: this.#start, count, mayHaveDefaultDates: this.#checksDates() };
   }
 
   advance(): void {
