@@ -58,6 +58,7 @@ export type {
   RelayCounts,
   ReplicaLag,
   ReplicaReport,
+  RunningMigration,
   SpaceReport,
   WorkProgress,
 } from './common/metrics/public.ts';

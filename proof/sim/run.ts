@@ -21,6 +21,7 @@ import { OldDisks } from './world/old-disks.ts';
 import type { ReplicaCounts } from './world/replicas/replicas.ts';
 import { checkReplicasSettle } from './world/replicas/settled.ts';
 import { SecondCluster } from './world/second-cluster.ts';
+import { StatusWatch } from './world/status-watch.ts';
 import { runSteadyClients } from './world/steady-clients.ts';
 import { crossedThresholds, setThresholds } from './world/thresholds.ts';
 import { BeyondAtlas } from './world/too-many-faults.ts';
@@ -137,6 +138,7 @@ class Run {
   readonly #online: OnlineRun | CatchUpRun | undefined;
   readonly #swarm: SwarmRun | undefined;
   readonly #defects: DefectRun | undefined;
+  readonly #status: StatusWatch | undefined;
   /** What the clients run. */
   readonly #workload: Pick<Workload, 'step' | 'check'>;
   /** When the faults began. */
@@ -156,6 +158,10 @@ class Run {
     if (reduced.secondCluster) this.#secondCluster = new SecondCluster(this.#world);
     if (reduced.migratesOnline) this.#online = new OnlineRun(this.#world, options.module);
     if (reduced.outrunsMigration) this.#online = new CatchUpRun(this.#world);
+    const migrates = this.#online !== undefined || this.#world.participants !== undefined;
+    // A leader of 0.9.0 does not say that a function is running. Delete this exception in 0.11.0.
+    if (migrates && options.olderCode === undefined)
+      this.#status = new StatusWatch(this.#world, options.module);
     if (reduced.swarm) this.#swarm = new SwarmRun(this.#world, reduced.swarm, () => this.#isCalm);
     this.#workload =
       options.workload ?? this.#online ?? this.#swarm ?? this.#defects ?? this.#world.mix;
@@ -199,6 +205,7 @@ class Run {
       clients.map(({ client }) => client),
     );
     faults.start();
+    this.#status?.start();
     if (profile.only === 'gauges' && profile.relays !== undefined)
       runSteadyClients(world, () => this.#areFaultsOver).catch((error: unknown) =>
         world.fail(error),
@@ -224,7 +231,7 @@ class Run {
       await this.#secondCluster?.end();
       // Ends faults of machines whose addresses the other cluster had.
       await faults.end();
-      await Promise.all([churn.stop(), oldDisks.stop(), endClients(clients)]);
+      await Promise.all([churn.stop(), oldDisks.stop(), endClients(clients), this.#status?.stop()]);
       await this.#swarm?.finish();
       // Ends faults of machines that joined meanwhile.
       await faults.end();
@@ -246,6 +253,7 @@ class Run {
     await (beyondAtlas === undefined ? proof() : beyondAtlas.unlessDead(proof));
     const closed = [admin.close(), ...clients.map(({ connection }) => connection.close())];
     await world.drive(Promise.all(closed), LIVENESS_MS, 'the clients to close');
+    this.#status?.check();
     const moves = this.#secondCluster?.changes ?? 0;
     const trials = profile.trial === undefined ? 0 : 1;
     const kills = this.#online?.kills ?? 0;

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { ActivityEntry } from '../common/metrics/public.ts';
+import type { ActivityEntry, RunningMigration } from '../common/metrics/public.ts';
 import { call } from './call.ts';
 import { CallStatus } from './call-status.tsx';
 import { durationText } from './format.ts';
@@ -31,6 +31,15 @@ const COLUMNS: readonly Column<ActivityEntry>[] = [
   ['Idle', ({ idleMs }) => (idleMs === 0 ? '' : durationText(idleMs)), 'number wide-only'],
 ];
 
+const MIGRATION_COLUMNS: readonly Column<RunningMigration>[] = [
+  ['Migration', ({ name }) => name],
+  ['Database', ({ database }) => database, 'wide-only'],
+  ['Phase', ({ phase }) => phase],
+  ['Progress', ({ progress }) => progress],
+  ['Age', ({ ageMs }) => durationText(ageMs), 'number'],
+  ['Idle', ({ idleMs }) => (idleMs === 0 ? '' : durationText(idleMs)), 'number wide-only'],
+];
+
 interface InProgressProps {
   readonly canWrite: boolean;
   /** Time between an answer and the next request for the list. */
@@ -42,16 +51,21 @@ export function InProgress({ canWrite, pauseMs }: InProgressProps) {
   const [message, setMessage] = useState('');
   const state = useCall<InProgressReport>('in-progress', {}, { pauseMs });
   const { value, refresh } = state;
-  const cancel = async ({ id, client, sql }: ActivityEntry): Promise<void> => {
+  const cancel = async (entry: ActivityEntry): Promise<void> => {
+    const { id, client, sql, database, migration } = entry;
+    const hold =
+      migration === undefined
+        ? ''
+        : ` That puts the migrations of ${database} on hold, until you run quorate migrate release.`;
     // Rows move while the list refreshes, so the click may have hit another one than was meant.
-    if (!confirm(`Cancel this work of ${client}?\n\n${sql}`)) return;
+    if (!confirm(`Cancel this work of ${client}?${hold}\n\n${sql}`)) return;
     try {
       const { isCancelled } = await call<{ isCancelled: boolean }>(
         'cancel',
         { id },
         AbortSignal.timeout(30_000),
       );
-      setMessage(isCancelled ? `Cancelled ${id}.` : `${id} had already ended.`);
+      setMessage(isCancelled ? `Cancelled ${id}.${hold}` : `${id} had already ended.`);
     } catch (error) {
       setMessage(error instanceof Error ? error.message : String(error));
     }
@@ -82,6 +96,16 @@ export function InProgress({ canWrite, pauseMs }: InProgressProps) {
       )}
       {value !== undefined && value.entries.length > 0 && (
         <Table columns={[...COLUMNS, action]} rows={value.entries} keyOf={({ id }) => id} />
+      )}
+      {value?.migrations !== undefined && (
+        <>
+          <h3>Migrations that are under way</h3>
+          <Table
+            columns={MIGRATION_COLUMNS}
+            rows={value.migrations}
+            keyOf={(each) => `${value.migrations?.indexOf(each)}`}
+          />
+        </>
       )}
       {value?.unknown.map(({ address, reason }) => (
         <p key={address} class="quiet more">

@@ -7,6 +7,7 @@ import type {
   ProfileReport,
   ReplicaLag,
   ReplicaReport,
+  RunningMigration,
 } from '../common/metrics/public.ts';
 
 /** A member of the cluster, with the same health assessment as `quorate status` shows. */
@@ -82,6 +83,7 @@ export type OwnMeasurements = Omit<NodeMeasurements, keyof ActivityReport>;
 /** The write locks and long queries of all members, as `cluster.activity` returns them. */
 export interface InProgressReport {
   readonly entries: readonly ActivityEntry[];
+  readonly migrations?: readonly RunningMigration[];
   readonly unknown: readonly { readonly address: string; readonly reason: string }[];
   /** The further flags that `quorate cancel` needs. */
   readonly tlsFlags: readonly string[];

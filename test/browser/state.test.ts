@@ -145,6 +145,42 @@ describe.skipIf(CHROMIUM === undefined)('the state of a cluster', () => {
     await compare('0002_unique FAILED and is not applied');
   });
 
+  test('a running migration shows its phases, and cancelling it warns of the hold', async () => {
+    const gate = sqlMigration('0001_gate', 'create table gate (x); insert into gate values (1)');
+    const endless = sqlMigration(
+      '0002_endless',
+      'create table half as with recursive n(i) as (select 1 union all select i + 1 from n, gate) select count(*) from n',
+      { kind: 'expand', stallMs: 600_000 },
+    );
+    await deploy('busy', '1', [gate]).schema?.ready();
+    deploy('busy', '2', [gate, endless]);
+    const expectPhase = async (phase: string): Promise<void> => {
+      await visit('#/migrations?database=busy');
+      const line = new RegExp(`^0002_endless: ${phase} for \\d+ s: statement 1 of 1$`);
+      await page.getByText(line).waitFor();
+      expect(await textOfPage()).not.toMatch(/failed|is waiting/);
+      await tab.keep(`migration-${phase}`);
+      await tab.open('Activity');
+      await page
+        .getByRole('row', { name: `0002_endless busy ${phase} statement 1 of 1` })
+        .waitFor();
+      await page.getByRole('row', { name: `(migration 0002_endless: ${phase})` }).waitFor();
+      await tab.keep(`activity-${phase}`);
+    };
+    const cancel = (): Promise<string> => answer('accept', () => tab.button('Cancel').click());
+
+    await expectPhase('dry run');
+    const target = ['-s', nodes[0].address, '-d', 'busy'];
+    await quorateInProcess(['migrate', 'skip-dry-run', '0002_endless', ...target]);
+    expect(await cancel()).not.toContain('on hold');
+    await page.getByRole('row', { name: '(migration 0002_endless: applying)' }).waitFor();
+    await expectPhase('applying');
+    expect(await cancel()).toContain('That puts the migrations of busy on hold');
+    await page.getByText(/^Cancelled .* on hold/).waitFor();
+    await visit('#/migrations?database=busy');
+    await page.getByText('an operator has put all migrations on hold').waitFor();
+  });
+
   test('an answer is never shown under the name of another database', async () => {
     await visit('#/migrations?database=accounts');
     await page.getByRole('cell', { name: '0001_account' }).waitFor();

@@ -257,7 +257,7 @@ export class FakeNode implements NodeServices {
   delayed(): void {}
   reportJob(): void {}
   async activity(): ReturnType<NodeServices['activity']> {
-    return { entries: [], conflicts: [] };
+    return { entries: [], conflicts: [], migrations: [] };
   }
   async cancel(): Promise<boolean> {
     return false;

@@ -23,3 +23,4 @@ export { SchemaWitness } from './schema-witness.ts';
 export { checkSessions, type SessionOperation } from './session.ts';
 export { checkSet, type SetAdd, type SetRead } from './set.ts';
 export { checkStaleness, type VersionOperation } from './staleness.ts';
+export { checkStatus, type RolloutStep, type Sighting } from './status-truth.ts';

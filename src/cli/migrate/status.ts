@@ -86,11 +86,12 @@ function summary(
   target: CommandTarget,
 ): readonly string[] {
   if (statuses.length === 0) return ['no migrations'];
-  return statuses.flatMap(({ namespace, version, applied, pending }) => {
+  return statuses.flatMap(({ namespace, version, applied, pending, running = [] }) => {
     const last = applied[0] === undefined ? '' : `, last applied: ${applied[0].name}`;
     const failed = [...pending, ...failures.filter((each) => each.namespace === namespace)];
     return [
       `namespace ${namespace}: version ${version}${last}`,
+      ...running.map(({ name, phase }) => `  ${name}: ${phase}`),
       ...failed.flatMap(({ name, error }) =>
         error === '' ? [] : `  ${name} has failed: ${error}`,
       ),

@@ -8,7 +8,7 @@ export function withTlsOptions(message: string, input: CommandInput | undefined)
 
 /** Returns another command that reaches the same cluster. */
 export function commandLine(input: CommandInput, name: string, args: readonly string[]): string {
-  return shellCommand`quorate ${name} ${input.words(['servers'])} ${tlsFlags(input)} ${args}`;
+  return shellCommand`quorate ${name.split(' ')} ${input.words(['servers'])} ${tlsFlags(input)} ${args}`;
 }
 
 /** The suggested commands need a certificate, which the user of a token has to fill in. */

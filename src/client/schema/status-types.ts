@@ -1,3 +1,4 @@
+import type { RunningMigration } from '../../common/metrics/public.ts';
 import type {
   MigrationProgress,
   OpenTask,
@@ -24,9 +25,12 @@ export interface PendingStatus extends MigrationProgress {
   readonly blockedBy: readonly string[];
   /** Unfinished migration tasks that must complete before this migration can be applied; absent = none. */
   readonly openTasks?: readonly OpenTask[] | undefined;
+  /** Number of attempts that have failed. */
   readonly attempts: number;
-  /** Error of the last attempt. */
+  /** Error of the last attempt; '' while another one runs. */
   readonly error: string;
+  /** True if an attempt has begun and is not known to have ended. */
+  readonly isAttempting?: boolean | undefined;
   /** True if the migration runs online, in batches. */
   readonly isOnline?: boolean | undefined;
   /** True if the instance that began the migration was stopped, and no running instance's code contains it. */
@@ -57,6 +61,8 @@ export interface NamespaceStatus {
   /** The instances of the application that have registered their migrations. */
   readonly participants: readonly ParticipantStatus[];
   readonly pending: readonly PendingStatus[];
+  /** What the members are doing for pending migrations. Missing if nothing, or if they were not asked, as in a local read. */
+  readonly running?: readonly RunningMigration[] | undefined;
   /** Applied migrations, the newest first. */
   readonly applied: readonly AppliedStatus[];
   /** Operator settings, by name: hold, finalize-policy, finalized, override-fence. */

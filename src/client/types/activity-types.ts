@@ -1,5 +1,9 @@
 import type { LockReason, QuorateError, Value } from '../../common/base/public.ts';
-import type { ActivityEntry, ConflictEntry } from '../../common/metrics/public.ts';
+import type {
+  ActivityEntry,
+  ConflictEntry,
+  RunningMigration,
+} from '../../common/metrics/public.ts';
 
 /**
  * Message on the `node:diagnostics_channel` named `quorate:statement`, sent when a call that ran SQL has ended. Reads
@@ -31,6 +35,8 @@ export interface ClusterActivity {
   readonly entries: readonly ActivityEntry[];
   /** Statements at which concurrent transactions have conflicted in the last five minutes: at most 100 of each node, the latest first. Absent if there are none. */
   readonly conflicts?: readonly ConflictEntry[];
+  /** The migrations and dry runs that are under way. Absent if there are none. */
+  readonly migrations?: readonly RunningMigration[];
   /** The members whose activity is missing, because they did not answer or run C dqlite. */
   readonly unknown: readonly { readonly address: string; readonly reason: string }[];
 }

@@ -24,12 +24,13 @@ export function queueText({ waiting, waitedMs, lockReason }: Omit<LongQueue, 'da
 
 /** Names the holder of a write lock and the remedy, for errors, the log and the status. */
 export function holderText(
-  { id, node, client, ageMs, sql }: ActivityEntry,
+  { id, node, client, ageMs, sql, migration }: ActivityEntry,
   tlsFlags: readonly string[] = [],
 ): string {
   const last = sql === '' ? '' : ` (last SQL: ${shortened(sql, SQL_LENGTH_MAX)})`;
   const command = shellCommand`quorate cancel ${id} -s ${node} ${tlsFlags}`;
+  const hold = migration ? ", which also puts the database's migrations on hold" : '';
   return printable(
-    `${client} holds the write lock, which it took ${Math.round(ageMs / 1_000)} s ago${last}. To end it, run "${command}"`,
+    `${client} holds the write lock, which it took ${Math.round(ageMs / 1_000)} s ago${last}. To end it, run "${command}"${hold}`,
   );
 }

@@ -2,6 +2,7 @@ export * from './exposition.ts';
 export { nodeMetrics } from './families.ts';
 export { holderText, isLongHold, queueText } from './holder-text.ts';
 export { addHistograms, Latency } from './latency.ts';
+export { MIGRATION_LOG_MS, migrationLogLine, phaseText } from './migration-text.ts';
 export { NodeRecorder } from './node-recorder.ts';
 export type { NodeActivity, NodeReport } from './node-report.ts';
 export type * from './public.ts';

@@ -3,12 +3,14 @@ import type {
   ConflictEntry,
   MemoryMeasurements,
   NodeMeasurements,
+  RunningMigration,
 } from './public.ts';
 
 /** One node's part of `cluster.activity()`. */
 export interface NodeActivity {
   readonly entries: readonly ActivityEntry[];
   readonly conflicts: readonly ConflictEntry[];
+  readonly migrations: readonly RunningMigration[];
 }
 
 /** The part of `NodeMeasurements` from the consensus thread. The thread that started the node adds the rest. */

@@ -425,6 +425,29 @@ export interface ActivityEntry {
   readonly queued?: number | undefined;
   /** Set if this is a concurrent transaction that holds the write lock before its commit, or waits to do so. */
   readonly lockReason?: LockReason | undefined;
+  /** Set if this is a migration. Cancelling it puts the migrations of its namespace on hold. */
+  readonly migration?: { readonly namespace: string; readonly name: string } | undefined;
+}
+
+/** What a node is doing for a migration, from `cluster.activity()`. */
+export interface RunningMigration {
+  /** Address of that node. */
+  readonly node: string;
+  readonly database: string;
+  readonly namespace: string;
+  /** In a dry run of several migrations, the one that is being tried. */
+  readonly name: string;
+  /**
+   * 'dry run', 'applying' or 'committing'. Of a backfill also 'backfilling' or 'repeating', and of an online migration
+   * 'copying', 'indexing', 'comparing' or 'ready'. Later releases may have more.
+   */
+  readonly phase: string;
+  /** How far it has come, such as 'statement 2 of 5'; '' = there is nothing to count. */
+  readonly progress: string;
+  /** Time since the phase began on this node. */
+  readonly ageMs: number;
+  /** Time since its last batch began; 0 in a phase without batches. */
+  readonly idleMs: number;
 }
 
 /** The recent conflicts of concurrent transactions at one statement, from `cluster.activity()`. */

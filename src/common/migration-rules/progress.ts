@@ -32,3 +32,17 @@ export function progressText({ done, stage, remaining }: MigrationProgress, verb
       return `${done} rows ${verb}`;
   }
 }
+
+/** What a migration is doing, in the words of `RunningMigration`. */
+export interface MigrationPhase {
+  readonly phase: string;
+  readonly progress: string;
+}
+
+/** Returns the phase of a migration that runs in batches. */
+export function batchPhase(progress: MigrationProgress, isOnline: boolean): MigrationPhase {
+  return {
+    phase: progress.stage ?? (isOnline ? 'copying' : 'backfilling'),
+    progress: progressText(progress, isOnline ? 'copied online' : 'backfilled'),
+  };
+}

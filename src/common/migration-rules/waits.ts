@@ -350,6 +350,8 @@ export function waitsOf(
   const entry = effectiveEntry(situation, declared, presence);
   const { state, participants, controls, jobs, tables } = situation;
   const { name } = entry;
+  // The leader has found nothing in its way.
+  if (jobs.get(name)?.isAttempting) return [];
   const waits: Wait[] = [];
   const add = (
     obstacle: Obstacle,

@@ -1,8 +1,14 @@
-import type { AppliedStatus, NamespaceStatus, ParticipantStatus } from '../../client/public.ts';
+import type {
+  AppliedStatus,
+  NamespaceStatus,
+  ParticipantStatus,
+  PendingStatus,
+} from '../../client/public.ts';
 import { roughDuration } from '../../common/base/index.ts';
-import { isSilent } from '../../common/migration-rules/index.ts';
+import { phaseText } from '../../common/metrics/index.ts';
+import { batchPhase, isSilent } from '../../common/migration-rules/index.ts';
 import { type MigrationProblem, problemsOf } from './problems.ts';
-import { pendingProgress, type SchemaOverview } from './status.ts';
+import type { SchemaOverview } from './status.ts';
 import { type CommandTarget, participantName } from './suggested-commands.ts';
 
 /** Scheduled jobs that exit without closing could otherwise fill the screen. */
@@ -28,7 +34,7 @@ export interface NamespaceDescription
   readonly instances: readonly InstanceDescription[];
   /** Says how many instances are left out, if any are. */
   readonly hiddenInstances: string | undefined;
-  /** How far each backfill and online migration has come. */
+  /** The phase of each migration that is under way, and how far it has come. */
   readonly progress: readonly string[];
   readonly problems: readonly MigrationProblem[];
   /** The newest first. `by` is the name of the instance. */
@@ -41,7 +47,7 @@ export function describeNamespace(
   { waits, failures = [] }: Omit<SchemaOverview, 'statuses'>,
   target: CommandTarget,
 ): NamespaceDescription {
-  const { namespace, version, floor, phase, participants, pending, applied } = status;
+  const { namespace, version, floor, participants, pending, running = [], applied } = status;
   const isOwn = (each: { readonly namespace: string }): boolean => each.namespace === namespace;
   const own = { statuses: [status], waits: waits.filter(isOwn), failures: failures.filter(isOwn) };
   const names = new Map(participants.map((each) => [each.id, participantName(each)]));
@@ -50,19 +56,38 @@ export function describeNamespace(
     namespace,
     version,
     floor,
-    phase,
+    phase: status.phase === 'idle' ? (running[0]?.phase ?? 'idle') : status.phase,
     newestVersion: Math.max(version, ...participants.map(({ knows }) => knows)),
     next: pending.map(({ name, kind }) => ({ name, kind })),
     // Drop duplicates: an operator's latest permission to apply a migration is stored twice (`permissionKey`).
     controls: [...new Set(controls)],
     ...describeInstances(participants),
-    progress: pending.flatMap((each) => {
-      const text = pendingProgress(each);
-      return text === undefined ? [] : `${each.name}: ${text}`;
-    }),
+    progress: [
+      ...running.map((each) => `${each.name}: ${phaseText(each)}`),
+      ...pending.filter((each) => !isReported(each, running)).flatMap(storedProgress),
+    ],
     problems: problemsOf(own, target),
     applied: applied.map((each) => ({ ...each, by: names.get(each.by) ?? each.by })),
   };
+}
+
+/** Whether a member has said how far the migration has come on the real data. */
+function isReported(
+  { name, leftBehind }: PendingStatus,
+  running: NonNullable<NamespaceStatus['running']>,
+): boolean {
+  return !leftBehind && running.some((each) => each.name === name && each.phase !== 'dry run');
+}
+
+/** Describes what the tables say about the progress of a migration, if anything. */
+function storedProgress(status: PendingStatus): readonly string[] {
+  const { name, done, stage, isOnline = false, leftBehind, isAttempting } = status;
+  if (isAttempting) return [`${name}: an attempt has begun, and is not known to have ended`];
+  if (done === 0 && stage === undefined) return [];
+  const end = leftBehind
+    ? '; the backfill resumes when an instance that declares it is running'
+    : '';
+  return [`${name}: ${batchPhase(status, isOnline).progress}${end}`];
 }
 
 function describeInstances(

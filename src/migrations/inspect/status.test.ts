@@ -1,10 +1,19 @@
 import { expect, test } from 'vitest';
 import { longTest } from '../../../test/support/long-test.ts';
 import { Copy, story, until } from '../../../test/support/migrations/copies.ts';
-import { schemaAccess } from '../../client/index.ts';
+import { type CallOptions, schemaAccess, type Transaction } from '../../client/index.ts';
 import { defineMigrations } from '../define.ts';
-import { batchMigration, operate, preflight, type Step, sqlMigration } from '../index.ts';
+import {
+  batchMigration,
+  codeMigration,
+  openSchema,
+  operate,
+  preflight,
+  type Step,
+  sqlMigration,
+} from '../index.ts';
 import { SchemaClient } from '../schema-client.ts';
+import { describeNamespace } from './description.ts';
 import { readOverviewWithFailures } from './failures.ts';
 import { schemaStatus } from './status.ts';
 
@@ -111,8 +120,49 @@ test('a running backfill is shown with its rows and with the instances that wait
       participants: [{ id: 'a', waitsFor: '0003_fill' }],
     });
     expect(status?.pending[0]?.done).toBeGreaterThanOrEqual(15);
+    const progress = expect.stringMatching(/^\d\d rows backfilled$/);
+    expect(status?.running).toMatchObject([{ name: '0003_fill', phase: 'backfilling', progress }]);
+    expect(status?.running?.[0].ageMs).toBeGreaterThan(1_500);
     await copy.schema.ready();
     const [after] = await schemaStatus(world.client('operator-2').database('app'));
     expect(after).toMatchObject({ phase: 'idle', pending: [] });
     expect(after?.participants[0]?.waitsFor).toBeUndefined();
+  }));
+
+test('an attempt counts as failed only once it has ended (MI18)', () =>
+  story(85, async (world) => {
+    const run = async (tx: Transaction): Promise<void> => {
+      await tx.execute('create table b (x)');
+      await world.sleep(30_000);
+    };
+    const patient = { revision: 1, stallMs: 60_000, idleMs: 60_000, run };
+    const migrations = defineMigrations({ entries: [TABLE, codeMigration('0002_b', patient)] });
+    const client = world.client('app');
+    const identity = { id: 'a', kind: 'client' } as const;
+    const platform = { clock: world.scheduler, random: world.stream('runs') };
+    const schema = openSchema(client.database('app'), { migrations }, identity, platform);
+    const operator = world.client('operator').database('app');
+    const described = async (options?: CallOptions) => {
+      const overview = await readOverviewWithFailures(operator, undefined, options);
+      const target = { servers: '', database: 'app', tls: [] };
+      return describeNamespace(overview.statuses[0], overview, target);
+    };
+    await world.sleep(5_000);
+    expect(await described()).toMatchObject({
+      phase: 'applying',
+      progress: [expect.stringMatching(/^0002_b: applying for \d s: statement 1$/)],
+      problems: [],
+    });
+    expect(await described({ consistency: 'local' })).toMatchObject({
+      progress: ['0002_b: an attempt has begun, and is not known to have ended'],
+      problems: [],
+    });
+
+    await client.close();
+    await world.sleep(1_000);
+    expect(await described()).toMatchObject({
+      progress: [],
+      problems: [{ isFailure: true, text: expect.stringContaining('did not finish') }],
+    });
+    await schema.close();
   }));

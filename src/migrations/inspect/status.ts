@@ -11,33 +11,34 @@ import type {
   Wait,
 } from '../../client/public.ts';
 import { ignoreFailure } from '../../common/base/index.ts';
+import type { RunningMigration } from '../../common/metrics/public.ts';
 import {
   ACCEPTED_ORDER,
   blockers,
   effectiveEntry,
   lastDryRunOf,
   type ManifestEntry,
+  type OpenAttempt,
   openTasks,
   type Presence,
   type Program,
   participantStatus,
   pending,
   presenceOf,
-  progressText,
   SchemaTables,
   type Situation,
   TABLE_QUERIES,
   TABLES_EXIST,
   waitsOf,
 } from '../../common/migration-rules/index.ts';
-import { SchemaClient } from '../schema-client.ts';
+import { type LeaderView, SchemaClient } from '../schema-client.ts';
 
 const APPLIED_SHOWN = 20;
 const HISTORY = `select ns, name, kind, version, by_participant as "by", release, finished_ms as finishedMs, pages
   from __quorate_schema_history order by seq desc`;
 type AppliedRow = AppliedStatus & { readonly ns: string };
-/** Timeout in ms for asking the leader when it last heard from each node and client that uses the migrations. */
-const PRESENCE_MS = 2_000;
+/** Timeout in ms for asking the leader about the instances, and the members about their work. The status can do without. */
+const ASKING_MS = 2_000;
 const UNKNOWN_PRESENCE = presenceOf(undefined, undefined, () => undefined);
 
 /** A database together with its cluster, as `connect` returns it. */
@@ -62,7 +63,10 @@ export interface TablesAndPresence {
   readonly presence: Presence;
 }
 
-/** Reads the migration bookkeeping tables; undefined if the database has none yet. Throws QuorateError. */
+/**
+ * Reads the migration bookkeeping tables; undefined if the database has none yet. An attempt that has recorded no outcome
+ * counts as failed only if the leader confirms that it has ended (MI18). Throws QuorateError.
+ */
 export async function readTables(
   database: AnyDatabase,
   options: CallOptions = {},
@@ -72,16 +76,50 @@ export async function readTables(
   if (options.consistency === 'local') {
     // A local read must work without a leader, so it uses no transaction. The tables may change between the queries.
     const tables = await tablesOf((sql) => database.query(sql, [], options));
-    return { tables, presence: UNKNOWN_PRESENCE };
+    return { tables: tables.whileRunning(tables.openAttempts), presence: UNKNOWN_PRESENCE };
   }
-  const { signal, timeoutMs = PRESENCE_MS } = options;
-  const call = { signal, timeoutMs: Math.min(timeoutMs, PRESENCE_MS) };
-  // Ask the leader which instances are running. Ignore errors: there may be no leader.
+  const first = await look(database, options, false);
+  const open = first.tables.openAttempts;
+  if (open.length === 0)
+    return { tables: first.tables, presence: first.leader ?? UNKNOWN_PRESENCE };
+  // An attempt has ended if it was open both before and after a moment at which the leader was not working on it.
+  const { tables, leader } = first.leader ? await look(database, options, true) : first;
+  const hasEnded = ({ namespace, name, id }: OpenAttempt): boolean => {
+    const isIt = (other?: Omit<OpenAttempt, 'id'>): boolean =>
+      other?.namespace === namespace && other.name === name;
+    const wasOpen = open.some((each) => isIt(each) && each.id === id);
+    return wasOpen && leader !== undefined && !isIt(leader.unsettled);
+  };
+  const running = tables.openAttempts.filter((attempt) => !hasEnded(attempt));
+  return { tables: tables.whileRunning(running), presence: leader ?? UNKNOWN_PRESENCE };
+}
+
+/** Asks the leader, and then reads the tables. `leader` is undefined if there is none, or it is busy with the database. */
+async function look(
+  database: AnyDatabase,
+  options: CallOptions,
+  afterWrites: boolean,
+): Promise<{ readonly tables: SchemaTables; readonly leader: LeaderView | undefined }> {
   const client = new SchemaClient(schemaAccess(database));
-  const presence = await client.presence(call).catch(ignoreFailure);
+  const leader = await client.presence(briefly(options), afterWrites).catch(ignoreFailure);
   const read = { ...options, mode: 'read' } as const;
   const tables = await database.transaction((tx) => tablesOf((sql) => tx.query(sql)), read);
-  return { tables, presence: presence ?? UNKNOWN_PRESENCE };
+  return { tables, leader: leader ?? undefined };
+}
+
+function briefly({ signal, timeoutMs = ASKING_MS }: CallOptions): CallOptions {
+  return { signal, timeoutMs: Math.min(timeoutMs, ASKING_MS) };
+}
+
+/** Asks the members what they are doing for the database's migrations. Those that do not answer are left out. */
+async function runningIn(
+  database: AnyDatabase,
+  options: CallOptions,
+): Promise<readonly RunningMigration[]> {
+  if (options.consistency === 'local') return [];
+  const cluster = schemaAccess(database).context.cluster();
+  const activity = await cluster.activity(briefly(options)).catch(ignoreFailure);
+  return activity?.migrations?.filter((each) => each.database === database.name) ?? [];
 }
 
 /** Reads the migration bookkeeping tables, which must exist. `ask` runs a query, always on the same snapshot. */
@@ -95,14 +133,14 @@ export async function tablesOf(ask: (sql: string) => Promise<PlainRow[]>): Promi
 
 /**
  * Returns the status of all namespaces or of one, and what the next migrations wait for. Works on any node, and with
- * the consistency 'local' also without a leader. Namespaces without history and participants are omitted, except those
- * in `evenIfEmpty`. Throws QuorateError.
+ * the consistency 'local' also without a leader. Those of the `suspects` that have failed and are not listed otherwise
+ * become `failures`. Other namespaces without history and participants are omitted. Throws QuorateError.
  */
 export async function readOverview(
   database: AnyDatabase,
   namespace?: string,
   options: CallOptions = {},
-  evenIfEmpty: readonly string[] = [],
+  suspects: readonly Pick<FailedMigration, 'namespace' | 'name'>[] = [],
 ): Promise<SchemaOverview> {
   const sight = await readTables(database, options);
   if (sight === undefined) return { statuses: [], waits: [] };
@@ -110,14 +148,42 @@ export async function readOverview(
   const history = await database.query<AppliedRow>(HISTORY, [], options);
   const statuses: NamespaceStatus[] = [];
   const waits: Wait[] = [];
-  for (const each of new Set([...tables.namespaces, ...evenIfEmpty])) {
+  const failures: FailedMigration[] = [];
+  for (const each of new Set([...tables.namespaces, ...suspects.map((one) => one.namespace)])) {
     if (namespace !== undefined && each !== namespace) continue;
     const situation = tables.of(each);
     const next = nextOf(situation);
-    statuses.push(statusOf(situation, next, presence, history));
+    const status = statusOf(situation, next, presence, history);
+    statuses.push(status);
     waits.push(...next.flatMap((entry) => waitsOf(situation, entry, presence)));
+    const names = suspects.filter((one) => one.namespace === each).map(({ name }) => name);
+    failures.push(...unlistedFailures(situation, status, names));
   }
-  return { statuses, waits };
+  const mayRun = statuses.some(({ pending: open }) => open.length > 0);
+  const running = mayRun ? await runningIn(database, options) : [];
+  return { statuses: statuses.map((status) => withRunning(status, running)), waits, failures };
+}
+
+function unlistedFailures(
+  { jobs }: Situation,
+  status: NamespaceStatus,
+  names: readonly string[],
+): FailedMigration[] {
+  const listed = new Set([...status.pending, ...status.applied].map(({ name }) => name));
+  return names.flatMap((name) => {
+    const { attempts = 0, error = '' } = jobs.get(name) ?? {};
+    if (error === '' || listed.has(name)) return [];
+    return { namespace: status.namespace, name, attempts, error };
+  });
+}
+
+function withRunning(status: NamespaceStatus, all: readonly RunningMigration[]): NamespaceStatus {
+  // A deposed leader may not know yet that a migration is applied.
+  const applied = new Set(status.applied.map(({ name }) => name));
+  const running = all.filter(
+    ({ namespace, name }) => namespace === status.namespace && !applied.has(name),
+  );
+  return running.length === 0 ? status : { ...status, running };
 }
 
 /** Returns the migration status of every namespace: version, pending and applied migrations, and participants. */
@@ -182,20 +248,15 @@ function pendingStatus(
   declared: ManifestEntry,
   presence: Presence,
 ): PendingStatus {
+  const { name } = declared;
+  const job = situation.jobs.get(name);
+  const { attempts = 0, error = '', done = 0, online, stage, remaining, isAttempting } = job ?? {};
   const entry = effectiveEntry(situation, declared, presence);
-  const { name } = entry;
   // Only an attempt shows whether a migration without a stated kind is `expand`.
-  const kind = entry.auto !== undefined && entry.kind === 'expand' ? 'auto' : entry.kind;
-  const {
-    attempts = 0,
-    error = '',
-    done = 0,
-    online,
-    stage,
-    remaining,
-  } = situation.jobs.get(name) ?? {};
+  const isOpen = entry.auto !== undefined && (entry.kind === 'expand' || isAttempting);
+  const kind = isOpen ? 'auto' : entry.kind;
   const tasks = openTasks(situation, entry);
-  const blockedBy = blockers(situation, entry).map(({ id }) => id);
+  const blockedBy = isAttempting ? [] : blockers(situation, entry).map(({ id }) => id);
   const open = tasks.length === 0 ? {} : { openTasks: tasks };
   const progress = { done, ...(stage && { stage, remaining }), ...(online && { isOnline: true }) };
   return {
@@ -205,19 +266,10 @@ function pendingStatus(
     ...open,
     attempts,
     error,
+    ...(isAttempting && { isAttempting }),
     ...progress,
     trial: lastDryRunOf(situation, name),
   };
-}
-
-/** Describes how far a pending migration has come; undefined = no batch has run. */
-export function pendingProgress(status: PendingStatus): string | undefined {
-  const { done, stage, isOnline, leftBehind } = status;
-  if (done === 0 && stage === undefined) return undefined;
-  const end = leftBehind
-    ? '; the backfill resumes when an instance that declares it is running'
-    : '';
-  return progressText(status, isOnline ? 'copied online' : 'backfilled') + end;
 }
 
 /** Whether the migration is a backfill that has changed some rows and has no failed attempts. */

@@ -11,7 +11,7 @@ test('a long migration is logged every ten seconds, and a short one never', () =
     listen({ kind: 'batch', namespace: 'app', name, ...progress });
   }
   expect(lines).toEqual([
-    'migration 2_long is still running: 15000 rows copied online, about 15000 left to copy or check',
-    'migration 2_long is still running: 25000 rows copied online, about 5000 left to copy or check',
+    'migration 2_long is still running: copying for 10 s: 15000 rows copied online, about 15000 left to copy or check',
+    'migration 2_long is still running: copying for 20 s: 25000 rows copied online, about 5000 left to copy or check',
   ]);
 });

@@ -1,10 +1,7 @@
 import type { SchemaEvent } from '../../client/index.ts';
 import type { Clock, Logger } from '../../common/base/index.ts';
-import { progressText } from '../../common/migration-rules/index.ts';
-
-const EVERY_MS = 10_000;
-/** The default log shows only warnings, and a migration that takes minutes should not be silent there. */
-const LINES_PER_WARNING = 6;
+import { MIGRATION_LOG_MS, migrationLogLine } from '../../common/metrics/index.ts';
+import { batchPhase } from '../../common/migration-rules/index.ts';
 
 /** Returns a listener that logs the progress of a migration that runs in batches, unless that ends within seconds. */
 export function progressLog(
@@ -12,14 +9,20 @@ export function progressLog(
   clock: Pick<Clock, 'now'>,
   database: string,
 ): (event: SchemaEvent) => void {
-  let last: { readonly name: string; readonly at: number; readonly lines: number } | undefined;
+  let last = { name: '', at: 0, lines: 0 };
+  let current = { phase: '', since: 0 };
   return (event) => {
     if (event.kind !== 'batch') return;
     const { name } = event;
-    if (last?.name !== name) last = { name, at: clock.now(), lines: 0 };
-    if (clock.now() < last.at + EVERY_MS) return;
-    last = { name, at: clock.now(), lines: last.lines + 1 };
-    const level = last.lines % LINES_PER_WARNING === 0 ? 'warn' : 'info';
-    log(level, `migration ${name} is still running: ${progressText(event, 'done')}`, { database });
+    const now = clock.now();
+    // An online migration always names its stage.
+    const doing = batchPhase(event, false);
+    if (last.name !== name || current.phase !== doing.phase)
+      current = { phase: doing.phase, since: now };
+    if (last.name !== name) last = { name, at: now, lines: 0 };
+    if (now < last.at + MIGRATION_LOG_MS) return;
+    last = { name, at: now, lines: last.lines + 1 };
+    const running = { name, ...doing, ageMs: now - current.since, idleMs: 0 };
+    log(...migrationLogLine(running, last.lines), { database });
   };
 }

@@ -61,20 +61,32 @@ test.each([
   await instances[0].schema?.plan();
   await answerOf(['migrate', 'skip-dry-run', NAME, '-s', node.address, '-d', database]);
   await old.schema?.release();
-  await vi.waitUntil(async () => {
+  const { id } = await vi.waitUntil(async () => {
     const { entries } = await node.cluster.activity();
-    const holder = entries.find(({ state, ageMs }) => state === 'holding' && ageMs > 300);
-    if (holder !== undefined) await node.cluster.cancel(holder.id);
-    return instances.every(({ schema }) =>
-      schema?.readiness.reason.includes(`${NAME} was cancelled`),
-    );
+    return entries.find(({ migration, ageMs }) => migration?.name === NAME && ageMs > 300);
   }, POLL);
+  const target = ['--servers', node.address, '-d', database];
+  const { said: status } = await answerOf(['migrate', 'status', ...target]);
+  expect(status).toMatch(/^0002_endless: applying for \d+ s: statement \d/m);
+  expect(status).not.toMatch(/failed|is waiting/);
+  const { said: activity } = await answerOf(['activity', '-s', node.address]);
+  expect(activity).toContain(`Cancelling ${id} also puts the migrations of ${database} on hold.`);
+  expect(activity).toMatch(/0002_endless .* applying for \d+ s/);
+  const release = ['migrate', 'release', ...target];
+  expect((await answerOf(['cancel', '-s', node.address, id])).said).toContain(
+    `are now on hold. To resume them, run: quorate ${release.join(' ')}`,
+  );
+  await vi.waitUntil(
+    () =>
+      instances.every(({ schema }) => schema?.readiness.reason.includes(`${NAME} was cancelled`)),
+    POLL,
+  );
   expect(instances[0].schema?.readiness.reason).toContain('quorate migrate release');
   await expect(old.query('select * from half')).rejects.toThrow('no such table');
   expect(await old.schema?.status()).toMatchObject([{ pending: [{ attempts: 0, error: '' }] }]);
 
   await old.execute('delete from gate');
-  await old.schema?.release();
+  await answerOf(release);
   for (const { schema } of instances) await schema?.ready();
   await instances[0].query('select * from half');
 });

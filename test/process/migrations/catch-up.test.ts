@@ -76,7 +76,7 @@ test('an online index ends beside inserts, under two leaders that run a quarter 
     await lead(old, servers[1]);
     slow = nodes[1];
     const { said } = await answerOf(['migrate', 'status', '-s', servers.join(), '-d', 'app']);
-    expect(said).toMatch(/2_index: \d+ rows copied online, about \d+ left to|next: nothing/);
+    expect(said).toMatch(/2_index: .*\d+ rows copied online, about \d+ left to|next: nothing/);
     await fresh.schema?.ready();
   } finally {
     isOver = true;

@@ -68,8 +68,26 @@ export class DryRunExecutor {
     engine.transactionBytes = Number.MAX_SAFE_INTEGER;
     const interrupted = guard.hooks.progress ?? (() => false);
     const source = this.#directory.find(job.submit.database) ?? new PageStore(new SlotArena());
-    const platform = { engine, clock, limits, interrupted, temporaryFile, whyNotOnline };
+    const onProgress = request.withoutRows ? undefined : this.#reporter(job, request);
+    const platform = {
+      engine,
+      clock,
+      limits,
+      interrupted,
+      temporaryFile,
+      whyNotOnline,
+      onProgress,
+    };
     return abandoningAfter(engine, dryRunSteps(platform, source, request));
+  }
+
+  #reporter({ submit }: ReaderJob, { manifest }: DryRunRequest) {
+    const { request, session, database } = submit;
+    const where = { request, session, database, namespace: manifest.manifest.namespace };
+    return (name: string, progress: string): void => {
+      const doing = { phase: 'dry run', progress, isBatch: false };
+      this.#reader.port.post({ kind: 'migration-phase', ...where, name, doing });
+    };
   }
 
   /** Ends a request's dry run, if it has one. */

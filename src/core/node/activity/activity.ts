@@ -8,11 +8,12 @@ import {
   type NodeActivity,
   queueText,
 } from '../../../common/metrics/index.ts';
-import type { Cancellation, LockHolder, QueueReport } from '../../machine/index.ts';
+import type { Cancellation, LockHolder, PhaseReport, QueueReport } from '../../machine/index.ts';
 import type { NodeContext } from '../context.ts';
 import type { Caller, RequestFailure } from '../contract.ts';
 import { LongQueues } from './long-queues.ts';
 import { RecentConflicts } from './recent-conflicts.ts';
+import { RunningMigrations } from './running-migrations.ts';
 import type { Trail } from './trail.ts';
 
 /** A query or read-only transaction is listed once it has run for this long, in ms. */
@@ -71,6 +72,7 @@ interface Blocker {
 
 /** Shows who holds and awaits the write locks and which long reads run, and ends any of them for an operator. */
 export class Activity {
+  readonly migrations: RunningMigrations;
   readonly #node: NodeContext;
   readonly #requests: Requests;
   readonly #sessions: ReadonlyMap<number, ActiveSession>;
@@ -84,6 +86,9 @@ export class Activity {
     this.#node = node;
     this.#requests = requests;
     this.#sessions = sessions;
+    this.migrations = new RunningMigrations(node, () =>
+      [...requests.values(), ...sessions.values()].flatMap(({ trail }) => trail ?? []),
+    );
     this.#startedAt = Math.floor(node.options.clock.wallMs());
   }
 
@@ -93,7 +98,15 @@ export class Activity {
     const entries = found
       .map((each) => this.#entryOf(each))
       .filter(({ state, sql }) => state === 'holding' || sql !== '');
-    return { entries, conflicts: this.#conflicts.list(address, clock.now()) };
+    const conflicts = this.#conflicts.list(address, clock.now());
+    return { entries, conflicts, migrations: this.migrations.list().slice(0, ENTRIES_MAX) };
+  }
+
+  /** Called when a thread says what it is doing for a migration. */
+  notePhase(report: PhaseReport): void {
+    // The statements of a function are later requests of the session that has begun it.
+    const source = this.#requests.get(report.request) ?? this.#sessions.get(report.session);
+    this.migrations.note(report, source?.trail);
   }
 
   /** Called when the steps of a concurrent transaction have failed, in its draft or its replay. */
@@ -107,12 +120,15 @@ export class Activity {
   async cancel(id: string, caller: Caller): Promise<boolean> {
     const found = (await this.#find()).find(({ trail }) => this.#idOf(trail) === id);
     if (found === undefined) return false;
-    const { database, client, sql } = this.#entryOf(found);
+    const { database, client, sql, migration } = this.#entryOf(found);
     // The rollback is sent first, so that no COMMIT can follow the interrupted statement.
     const ended = await Promise.all([this.#rollBack(found), found.request?.cancel()]);
     if (!ended.includes(true)) return false;
     const fields = { id, database, client, sql, caller: caller.name };
-    this.#node.options.logger('info', 'cancelled a transaction or statement', fields);
+    const { logger } = this.#node.options;
+    if (migration === undefined) logger('info', 'cancelled a transaction or statement', fields);
+    else
+      logger('warn', `cancelled migration ${migration.name}, and put migrations on hold`, fields);
     return true;
   }
 
@@ -170,6 +186,7 @@ export class Activity {
     const now = clock.now();
     const { database, caller, beganAt = now, activeAt = beganAt } = trail;
     const { lockedAt = beganAt } = trail;
+    const migration = trail.isDryRun ? undefined : trail.migration;
     return {
       id: this.#idOf(trail),
       node: address,
@@ -181,6 +198,7 @@ export class Activity {
       sql: shortened(trail.sql(state === 'holding'), SQL_LENGTH_MAX),
       queued: state === 'waiting' && trail.queued > 0 ? trail.queued : undefined,
       lockReason: trail.lockReason,
+      migration: migration && { namespace: migration.namespace, name: migration.name },
     };
   }
 

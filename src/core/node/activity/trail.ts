@@ -7,7 +7,7 @@ import {
 import { ALL_RIGHTS } from '../../../common/rights/index.ts';
 import { classify } from '../../../common/sql/index.ts';
 import type { TransactionProgress } from '../../../common/wire/index.ts';
-import type { QueueReport } from '../../machine/index.ts';
+import type { PhaseReport, QueueReport } from '../../machine/index.ts';
 import type { Caller, NodeRequest } from '../contract.ts';
 
 type Statements = readonly { readonly sql: string }[];
@@ -22,6 +22,16 @@ const UNKNOWN: Caller = {
   token: '',
   maySeeOthers: false,
 };
+
+/** The last report about a migration, with the times of the first and the last one in its phase. */
+export interface TrailMigration
+  extends Pick<PhaseReport, 'database' | 'namespace' | 'name'>,
+    NonNullable<PhaseReport['doing']> {
+  readonly since: number;
+  readonly lastAt: number;
+  /** How often the phase has been logged. */
+  logged: number;
+}
 
 /** What is known of one transaction, or of one request outside a transaction. It keeps no parameters. */
 export class Trail {
@@ -39,6 +49,9 @@ export class Trail {
   lockReason: LockReason | undefined;
   /** The state of the write queue when its current request gave up waiting there. */
   gaveUp: QueueReport | undefined;
+  migration: TrailMigration | undefined;
+  /** Whether it only tries migrations, on a copy of the data. */
+  isDryRun = false;
   #last: string | Statements = '';
 
   constructor(number: number, database: string, caller: Caller = UNKNOWN) {
@@ -53,6 +66,7 @@ export class Trail {
     if (work.action === 'changes' || work.action === 'ticket') return;
     if (number === this.number) this.lockReason = lockReasonOf(request);
     this.beganAt ??= now;
+    this.isDryRun = work.action === 'dry-run';
     // The BEGIN with which a transaction moves is not the client's last statement.
     if (request.continuesSnapshot === true && number !== this.number) return;
     if (work.action === 'batch') this.#last = work.statements.runs;
@@ -76,6 +90,8 @@ export class Trail {
 
   /** The last SQL without its values. Unless `withOwn` is set, '' stands for Quorate's own statements. */
   sql(withOwn: boolean): string {
+    if (this.#last === MIGRATION && this.migration !== undefined)
+      return `(migration ${this.migration.name}: ${this.migration.phase})`;
     if (this.#last === MIGRATION && !withOwn) return '';
     if (typeof this.#last === 'string' && asksForChangedTables(this.#last)) return LISTENER;
     const statements = typeof this.#last === 'string' ? [{ sql: this.#last }] : this.#last;

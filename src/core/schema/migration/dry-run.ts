@@ -22,8 +22,9 @@ import {
 } from '../../pages/index.ts';
 import { isMeasuring } from './dry-run-measures.ts';
 import type { Order } from './dry-run-order.ts';
+import type { DryRunPlatform } from './dry-run-platform.ts';
 import { BYTES_PER_MS, canReorder, differences } from './dry-run-results.ts';
-import { type DryRunPlatform, type OrderResult, tryInOrder } from './ordered-dry-run.ts';
+import { type OrderResult, tryInOrder } from './ordered-dry-run.ts';
 import { needsOtherNamespaces } from './other-namespaces.ts';
 import { copySchema, withScratch } from './schema-copy.ts';
 

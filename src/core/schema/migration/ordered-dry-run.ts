@@ -2,7 +2,6 @@ import {
   type Clock,
   failureOf,
   LIMITS,
-  type Limits,
   must,
   PAGE_SIZE_BYTES,
   QuorateError,
@@ -22,12 +21,11 @@ import {
   parseColumnChange,
   pending,
   presenceOf,
-  type SchemaScript,
   schemaScript,
   stallLimit,
   tooSlowText,
 } from '../../../common/migration-rules/index.ts';
-import type { Connection, Engine, EngineOptions } from '../../engine/index.ts';
+import type { Connection } from '../../engine/index.ts';
 import { InternalSql } from '../../engine/index.ts';
 import type { ForkStore } from '../../pages/index.ts';
 import { type Catalog, readCatalog } from './catalog.ts';
@@ -42,33 +40,19 @@ import { DryRunContracts } from './dry-run-contracts.ts';
 import { definitionCheck } from './dry-run-definitions.ts';
 import { isMeasuring, measuredChanges, measuring } from './dry-run-measures.ts';
 import { nextInOrder, type Order } from './dry-run-order.ts';
+import type { DryRunPlatform } from './dry-run-platform.ts';
 import { notReached, skipped, stallOf, summaryOf } from './dry-run-results.ts';
 import { FootprintWatch } from './footprint.ts';
 import { ActionCounter, tablesActedOn } from './foreign-keys/action-counter.ts';
 import { olderStatements } from './older-statements.ts';
 import { repeat } from './repeat.ts';
 import { type AroundStatement, applyBatch, applyScript, prepare } from './schema-transaction.ts';
+import { statementProgress } from './statement-progress.ts';
 import { SchemaStore, schemaFingerprint } from './store.ts';
 import { tableFacts } from './table-facts.ts';
 import type { TableTracker } from './table-tracker.ts';
 
 const LATE = Symbol('late');
-
-/** What a dry run needs from its thread. */
-export interface DryRunPlatform extends Pick<EngineOptions, 'temporaryFile'> {
-  readonly engine: Engine;
-  readonly clock: Clock;
-  readonly limits: Pick<Limits, 'rehearsalBytes' | 'transactionBytes'>;
-  /** SQLite's progress callback, called about every thousand operations. Returning true interrupts the statement. */
-  readonly interrupted: (mayNest: boolean) => boolean;
-  /** Asked about a migration that exceeds a limit. `before` is the schema that it has found. */
-  readonly whyNotOnline?: (
-    sql: InternalSql,
-    before: Catalog,
-    script: SchemaScript,
-    step: DryRunStep,
-  ) => string | undefined;
-}
 
 /** A mutable report, filled in while the migration runs. */
 type Result = { -readonly [K in keyof MigrationDryRun]: MigrationDryRun[K] };
@@ -101,6 +85,7 @@ class OrderedDryRun {
   readonly #clock: Clock;
   readonly #transactionBytes: number;
   readonly #whyNotOnline: DryRunPlatform['whyNotOnline'];
+  readonly #onProgress: DryRunPlatform['onProgress'];
   readonly #copy: ForkStore;
   readonly #request: DryRunRequest;
   readonly #open: () => Connection;
@@ -129,6 +114,7 @@ class OrderedDryRun {
     this.#clock = platform.clock;
     this.#transactionBytes = platform.limits.transactionBytes;
     this.#whyNotOnline = platform.whyNotOnline;
+    this.#onProgress = platform.onProgress;
     this.#copy = copy;
     this.#request = request;
     this.#contracts = new DryRunContracts(request, this.#tried);
@@ -197,6 +183,7 @@ class OrderedDryRun {
     const due = steps.filter(({ name }) => !isApplied(manifest, state, name));
     const measure =
       isMeasuring(this.#request) && !this.#countsActions ? measuring(this.#sql, due) : undefined;
+    if (due.length > 0) this.#onProgress?.(due[0].name, '');
     let before = measure?.(this.#sql);
     let repeated: MigrationDryRun[] | undefined;
     const virtual = this.#request.withoutCounts ? undefined : new BrokenVirtualTables();
@@ -357,11 +344,14 @@ class OrderedDryRun {
       return execute();
     };
     const definitions = definitionCheck(this.#request, result);
-    const checks = [report, definitions, (): MigrationCheck => ({ follow: aroundStatement })];
+    const tell = (progress: string): void => this.#onProgress?.(entry.name, progress);
+    const follows = (): MigrationCheck => ({ follow: aroundStatement });
+    const checks = [statementProgress(tell), report, definitions, follows];
     const context = { store, program, entry, request, clock, checks, startedMs: clock.wallMs() };
     const { batch } = step;
     this.#written = 0;
     if (batch !== undefined) {
+      tell(`${result.changedRows} rows backfilled`);
       const {
         rows,
         pages = 0,

@@ -39,10 +39,14 @@ export function visibleStatus(status: NodeStatus, rights: Rights): NodeStatus {
 }
 
 export function visibleActivity(
-  { entries, conflicts }: NodeActivity,
+  { entries, conflicts, migrations }: NodeActivity,
   rights: Rights,
 ): NodeActivity {
-  return { entries: own(entries, rights), conflicts: own(conflicts, rights) };
+  return {
+    entries: own(entries, rights),
+    conflicts: own(conflicts, rights),
+    migrations: own(migrations, rights),
+  };
 }
 
 export function visibleChanges(changes: DatabaseChanges, rights: Rights): DatabaseChanges {

@@ -10,6 +10,7 @@ import {
   parseDryRun,
 } from '../../../../common/migration-rules/index.ts';
 import { dryRunSteps, finish, type MigrationContext, whyNotOnline } from '../../../schema/index.ts';
+import { reportPhase } from './phase-reports.ts';
 import { type SchemaWork, writeWithin } from './schema-work.ts';
 
 /** Rolls back a migration that may not be committed before a dry run (MI16). It never reaches a client. */
@@ -65,6 +66,8 @@ export function repeatDryRun(
   const { store } = work.database;
   const { temporaryFile } = arena;
   const { transactionBytes } = members;
+  const parsed = parseDryRun(request);
+  const { namespace } = parsed.manifest.manifest;
   // The hook may run the writes of other databases, for which the limit still holds (M13).
   const interrupted = (mayNest: boolean): boolean => {
     engine.transactionBytes = members.transactionBytes;
@@ -79,6 +82,8 @@ export function repeatDryRun(
     interrupted,
     temporaryFile,
     whyNotOnline,
+    onProgress: (name: string, progress: string) =>
+      reportPhase(work, { namespace, name }, 'dry run', progress),
   };
   const head = {
     memory: store.memory,
@@ -89,7 +94,7 @@ export function repeatDryRun(
     return writeWithin(work, limitMs, () => {
       // The dry run reports a transaction that is too large, since its migration may run online.
       engine.transactionBytes = Number.MAX_SAFE_INTEGER;
-      return finish(dryRunSteps(platform, head, parseDryRun(request)));
+      return finish(dryRunSteps(platform, head, parsed));
     });
   } catch (error) {
     if (!takeTimeout(work) && failureOf(error).code !== 'REHEARSAL_TOO_LARGE') throw error;

@@ -21,6 +21,7 @@ import {
 import { demandOf } from './dry-run-first.ts';
 import { already, contextOf, migrate, refuseAheadOfTemplate } from './migration-attempts.ts';
 import { note, reasonOf } from './migration-failures.ts';
+import { reportBatch } from './phase-reports.ts';
 import { type SchemaWork, writeWithin } from './schema-work.ts';
 
 type Request = SchemaRequest<'migrate'>;
@@ -47,6 +48,7 @@ export function batch(work: SchemaWork, request: SchemaRequest<'batch'>): object
     refuseAheadOfTemplate(work, context);
     if (request.rehearse === 'always') return demandOf(work, context);
     context.store.reopen();
+    reportBatch(work, request, context.store.job(context.entry).phase);
     return onlineOf(work).backfill(context, request);
   });
 }
@@ -100,6 +102,7 @@ function copySome(work: SchemaWork, request: Request) {
     const context = contextOf(work, sql, request, sqlChecksum(request.sql), ATTEMPTS_MAX, ignored);
     if (context === undefined) return undefined;
     refuseAheadOfTemplate(work, context);
+    reportBatch(work, request, store.job(entry).phase);
     const allowed = state.engine.pagesAllowed(database.store) - database.store.head.pages;
     const growth = Math.min(state.space.pagesLeft, allowed);
     const progress = onlineOf(work).step(
