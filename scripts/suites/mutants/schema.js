@@ -159,6 +159,18 @@ export const schema = [
     ],
   },
   {
+    name: 'running-attempt-is-shown-as-failed',
+    rule: 'MI18',
+    profiles,
+    patches: [
+      [
+        'common/migration-rules/situation.ts',
+        'return new SchemaTables(this.#rows, attempts);',
+        'return new SchemaTables(this.#rows, attempts.slice(0, 0));',
+      ],
+    ],
+  },
+  {
     name: 'online-copy-misses-overflow-pages',
     rule: 'MI17',
     patches: [
