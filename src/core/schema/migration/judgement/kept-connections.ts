@@ -18,7 +18,9 @@ export function withKeptConnection<T>(
   work: (sql: InternalSql) => T,
 ): T {
   const idle = kept.getOrInsertComputed(host.library, () => new Map());
-  const connection = idle.get(pages) ?? openScratch(host, pages.fork());
+  const last = idle.get(pages);
+  // The engine may have closed all of its connections since.
+  const connection = last?.closed === false ? last : openScratch(host, pages.fork());
   idle.delete(pages);
   try {
     const { change } = connection.file.visible;
