@@ -115,7 +115,7 @@ describe('Hello', () => {
     at.take();
     at.ask({ type: 'activity', request: 1 });
     await settle();
-    const json = '{"entries":[],"conflicts":[]}';
+    const json = '{"entries":[],"conflicts":[],"migrations":[]}';
     expect(at.answers()).toEqual([{ type: 'activity', request: 1, json }]);
     at.ask(run(2));
     at.node.calls[0].sink.locked?.('last-retry');
