@@ -39,8 +39,8 @@ export const schema = [
     patches: [
       [
         'core/machine/writer/migrations/migration-attempts.ts',
-        'const UNTRIED_MS = 70;\n',
-        'const UNTRIED_MS = 70;\nconst opened = new WeakMap<object, Set<string>>();\n',
+        'const LAST_WORD_MS = 1_000;\n',
+        'const LAST_WORD_MS = 1_000;\nconst opened = new WeakMap<object, Set<string>>();\n',
       ],
       [
         'core/machine/writer/migrations/migration-attempts.ts',
@@ -116,13 +116,13 @@ export const schema = [
       ],
       [
         'core/schema/migration/schema-transaction.ts',
-        '  return transaction.finish();\n',
-        '  between();\n  return transaction.finish();\n',
+        '  return beginScript(context, script).finish();\n',
+        '  const transaction = beginScript(context, script);\n  between();\n  return transaction.finish();\n',
       ],
       [
         'core/machine/writer/migrations/migration-attempts.ts',
-        'applyScript({ ...context, prepared }, script);',
-        `applyScript({ ...context, prepared }, script, () => { ${APART} });`,
+        'applyScript({ ...context, prepared, untimed }, script);',
+        `applyScript({ ...context, prepared, untimed }, script, () => { ${APART} });`,
       ],
     ],
   },
