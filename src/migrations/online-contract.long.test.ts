@@ -47,7 +47,7 @@ async function expectAppliedOnline(world: World, instance: Copy): Promise<void> 
   leader?.stop(false);
   world.scheduler.after(500, () => void leader?.start('resume'));
   await until(world, 'the contract', () => instance.count('committed') > 0);
-  await world.sleep(2_000);
+  await world.sleep(4_000);
   expect(Object.keys((await instance.database.first('select * from item')) ?? {})).toEqual([
     'id',
     'note',

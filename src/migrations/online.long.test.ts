@@ -55,7 +55,7 @@ test('a breaking migration is copied while the old release serves, also across a
       expect(await fresh.database.query('select * from item where id = 7')).toEqual([
         { id: 7, note: 'last' },
       ]);
-      await world.sleep(2_000);
+      await world.sleep(4_000);
       expect(await fresh.database.query(LEFTOVERS)).toEqual([]);
       expect(await fresh.database.query('pragma integrity_check')).toEqual([
         { integrity_check: 'ok' },

@@ -1,5 +1,5 @@
 import { type Connection, must, type Network } from '../../common/base/index.ts';
-import { localPorts, PageFileReader } from '../../common/platform/index.ts';
+import { localPorts, PageFileReader, sha256 } from '../../common/platform/index.ts';
 import {
   type FromMachine,
   type FromReader,
@@ -51,6 +51,7 @@ export async function startInline(
     const writer = new Machine({
       ...shared,
       port: machineEnd,
+      sha256,
       cacheBytes: memoryBytes * SHARE.writerCaches,
       // A `temporary` node has no disk to evict pages to, so the memory for its pages is not limited.
       arena: new SlotArena(temporary ? {} : { memoryBytes }),

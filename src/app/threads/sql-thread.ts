@@ -1,6 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { must } from '../../common/base/index.ts';
-import { PageFileReader, ThreadPort } from '../../common/platform/index.ts';
+import { PageFileReader, sha256, ThreadPort } from '../../common/platform/index.ts';
 import { type DirectoryMessage, Machine } from '../../core/machine/index.ts';
 import { SlotArena } from '../../core/pages/index.ts';
 import { engineOptions } from '../../host/index.ts';
@@ -16,6 +16,7 @@ new Machine({
   port: requestPort(data),
   readers: directoryPorts.map((reader) => new ThreadPort<DirectoryMessage, never>(reader)),
   limits,
+  sha256,
   arena: new SlotArena({ memoryBytes }),
   cacheBytes: memoryBytes * SHARE.writerCaches,
   readPlace: new PageFileReader(files, { waits: true }).read,

@@ -1,10 +1,10 @@
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, defineMigrations, type SchemaEvent, sqlMigration } from 'quorate';
 import { expect, onTestFinished, test } from 'vitest';
-import { lead, votersAmong } from '../../support/processes/members.ts';
-import { eventually, freePort, NodeProcess } from '../../support/processes/processes.ts';
+import { lead } from '../../support/processes/members.ts';
+import { eventually } from '../../support/processes/processes.ts';
 import { answerOf } from '../../support/processes/program.ts';
+import { startThreeProcesses } from '../../support/processes/three-processes.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
 
 const root = directoryForFile('catch-up');
@@ -16,21 +16,8 @@ const INDEX = 'create index by_url on visit (url)';
 const INSERT = `with recursive n(i) as (select 1 union all select i + 1 from n limit ?)
   insert into visit (session, url) select hex(randomblob(16)), hex(randomblob(50)) from n`;
 
-async function startThree(): Promise<NodeProcess[]> {
-  const nodes: NodeProcess[] = [];
-  for (const name of ['a', 'b', 'c']) {
-    const joins = nodes.slice(0, 1).flatMap(({ address }) => ['--join', address]);
-    const node = NodeProcess.inPlace(await freePort(), join(root, name), joins);
-    onTestFinished(async () => void (await node.stop('SIGKILL')));
-    await node.start();
-    nodes.push(node);
-  }
-  await votersAmong(nodes[0].address, 3);
-  return nodes;
-}
-
 test('an online index ends beside inserts, under two leaders that run a quarter of the time (ML5)', async () => {
-  const nodes = await startThree();
+  const nodes = await startThreeProcesses(root);
   const servers = nodes.map(({ address }) => address);
   const open = (entries: (typeof TABLE)[], onEvent?: (event: SchemaEvent) => void) => {
     const schema = { migrations: defineMigrations({ entries }), onEvent };

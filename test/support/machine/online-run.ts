@@ -102,6 +102,19 @@ export class OnlineRun {
     this.settle();
   }
 
+  /** Changes Quorate's own tables, as only a leader can. */
+  writeInternally(statement: string): void {
+    const sql = new InternalSql(this.world.machine.database('main.db').openPrivate());
+    sql.transaction(() => sql.rows(statement));
+    sql.connection.close();
+    this.settle();
+  }
+
+  changeLeader(): void {
+    this.world.unlead();
+    this.world.lead();
+  }
+
   /** Lets time pass, in which the leader removes leftovers. */
   wait(ms: number): void {
     this.world.clock.advance(ms);

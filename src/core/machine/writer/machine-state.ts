@@ -1,4 +1,10 @@
-import { type LogIndex, logIndex, type Port } from '../../../common/base/index.ts';
+import { sha256 } from '@noble/hashes/sha2.js';
+import {
+  type HashFactory,
+  type LogIndex,
+  logIndex,
+  type Port,
+} from '../../../common/base/index.ts';
 import type { ReadStoredPage } from '../../../common/cluster/index.ts';
 import type { ConnectionHooks } from '../../engine/index.ts';
 import { headerTextEncoding, PageStore, SlotArena } from '../../pages/index.ts';
@@ -17,6 +23,8 @@ export interface MachineOptions extends LoopOptions {
   readonly readers?: readonly Pick<Port<DirectoryMessage, never>, 'post' | 'drain'>[];
   /** Memory for pages. By default the machine creates its own. */
   readonly arena?: SlotArena;
+  /** The host's SHA-256, which is several times as fast as the default. */
+  readonly sha256?: HashFactory;
   /** Reads pages that are only in the page file. */
   readonly readPlace?: ReadStoredPage | undefined;
 }
@@ -25,6 +33,7 @@ export interface MachineOptions extends LoopOptions {
 export abstract class MachineState extends RequestLoop<WriterSession> implements DatabaseHost {
   readonly arena: SlotArena;
   readonly hooks: ConnectionHooks;
+  readonly sha256: HashFactory;
   /** Databases for readers on this thread. Readers on other threads learn of them through `MachineOptions.readers`. */
   readonly directory: StoreDirectory;
   readonly port: Pick<Port<FromMachine, ToMachine>, 'post'>;
@@ -59,6 +68,7 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
     this.arena = options.arena ?? new SlotArena();
     if (options.readPlace !== undefined) this.arena.readPlace = options.readPlace;
     this.arena.temporaryFile = temporaryFile;
+    this.sha256 = options.sha256 ?? (() => sha256.create());
     this.directory = new StoreDirectory(options.readers ?? []);
     for (const part of this.arena.parts) this.directory.memory(part);
     this.arena.onPart = (part) => this.directory.memory(part);

@@ -34,7 +34,7 @@ export interface Race {
  * ever, so writers cannot prolong a migration for ever by pausing now and then.
  */
 export class Pace {
-  #scale = 1;
+  #scale: number;
   #scaleMax = 1;
   #done = 0;
   #lowest = Number.POSITIVE_INFINITY;
@@ -42,6 +42,11 @@ export class Pace {
   #batches = 0;
   #period: Sample | undefined;
   #lost: Race[] = [];
+
+  /** `scale` is that of an earlier leader's last batch. */
+  constructor(scale = 1) {
+    this.#scale = scale;
+  }
 
   /** Returns how many times its usual size the next batch is. */
   nextScale(stallMs: number): number {

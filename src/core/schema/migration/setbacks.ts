@@ -1,10 +1,11 @@
 import { GivenUp } from './given-up.ts';
+import type { ResumePoint } from './resume-point.ts';
 
 /** Both are more than two rolling restarts, or a series of other migrations, add up to. */
 const SETBACKS_MAX = 20;
 const SET_BACK_MS_MAX = 300_000;
 
-/** How often an online migration has had to check its copy from the start, since it last got further than ever. */
+/** How often an online migration has had to look at its tables from the start, since it last got further than ever. */
 export interface Setbacks {
   readonly times: number;
   /** Wall-clock time of the first one. */
@@ -19,8 +20,9 @@ export interface CopyPosition {
   readonly reached: number;
   /** True once all was copied and compared. Later writes may still be missing. */
   readonly isReady: boolean;
-  /** True if the batch has begun to check the copy from the start, as after a change of the leader or the schema. */
+  /** True if the batch has begun to look at the tables from their start, as after a change of the leader or the schema. */
   readonly isFirstBatch?: boolean;
+  readonly resume?: ResumePoint | undefined;
 }
 
 /**
@@ -42,6 +44,6 @@ export function setbacksAfter(
   throw new GivenUp(
     name,
     `it has got no further for ${Math.round(ms / 1000)} s. The leader or the schema has changed ${times} times since, ` +
-      'and the whole copy has to be checked again after each change. Keep both unchanged while it runs',
+      'and the whole table has to be read again after each change. Keep both unchanged while it runs',
   );
 }

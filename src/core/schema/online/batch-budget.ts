@@ -3,6 +3,11 @@ import type { Clock } from '../../../common/base/index.ts';
 /** About how fast written pages are encoded for the log. Writers wait for that too, after the batch has ended. */
 const ENCODED_PAGES_PER_MS = 10;
 
+/** A page that is only looked at counts as this share of one that is copied. It adds nothing to the log. */
+export const LOOKED_AT_SHARE = 1 / 32;
+/** A batch that mostly looks may take this long. Each new leader begins that work again, so it must fit into a term. */
+const LOOKING_MS = 100;
+
 /** A slow batch does not make the next one smaller than this, since most of the time of a small one is fixed. */
 export const FIRST_ROWS = 64;
 
@@ -22,6 +27,8 @@ export class BatchBudget {
   #startedAt: number;
   #pages = 0;
   #leaves = 0;
+  /** How many of those were only looked at. */
+  #looks = 0;
   rows = 0;
   /** Number of rowid ranges that were copied. */
   ranges = 0;
@@ -43,14 +50,26 @@ export class BatchBudget {
     return this.#clock.now() - this.#startedAt;
   }
 
+  get #limitMs(): number {
+    return 2 * this.#looks > this.#leaves ? Math.max(LOOKING_MS, this.#size.ms) : this.#size.ms;
+  }
+
   /** Returns whether the batch may go on to a leaf with this many pages. The first one is always allowed. */
   spendPages(pages: number): boolean {
     const { ms, pages: most } = this.#size;
     // On a slow host, preparing the batch may have used up its time. Half of that is always left for the rows.
     if (this.#leaves === 0) this.#startedAt += Math.max(0, this.#elapsedMs - ms / 2);
-    const fits = this.#leaves === 0 || (this.#pages + pages <= most && this.#elapsedMs < ms);
+    const fits =
+      this.#leaves === 0 || (this.#pages + pages <= most && this.#elapsedMs < this.#limitMs);
     this.#pages += pages;
     if (fits) this.#leaves++;
+    return fits;
+  }
+
+  /** Like `spendPages`, for work that only finds out what earlier batches have done. */
+  spendLook(pages: number): boolean {
+    const fits = this.spendPages(pages * LOOKED_AT_SHARE);
+    if (fits) this.#looks++;
     return fits;
   }
 
@@ -65,7 +84,7 @@ export class BatchBudget {
     const { ms, rows } = this.#size;
     const pages = Math.min(this.#size.pages, ms * ENCODED_PAGES_PER_MS);
     // The time is checked between ranges, so rows need to be limited for it only if a single range takes too long.
-    const isSlow = this.ranges === 1 && this.#elapsedMs > ms;
+    const isSlow = this.ranges === 1 && this.#elapsedMs > this.#limitMs;
     // The process may just have been stopped for a moment, so one slow batch only halves the next.
     const inTime = isSlow ? Math.max(FIRST_ROWS, Math.floor(rows / 2)) : Number.POSITIVE_INFINITY;
     const fitting = Math.min((this.rows * pages) / written, inTime);

@@ -25,11 +25,6 @@ function table(rows: number): string {
   return `create table t (id integer primary key, a int, b text, c text); ${insert(rows)}`;
 }
 
-function changeLeader({ world }: OnlineRun): void {
-  world.unlead();
-  world.lead();
-}
-
 function changeSchema(run: OnlineRun): void {
   run.write('create table other (a)');
   run.write('drop table other');
@@ -77,9 +72,9 @@ describe('an online migration (ML5)', () => {
     run.finish(() => Number(run.answer.done) > 1_000);
     const { done, remaining } = run.answer;
     expect(Math.abs(Number(done) + Number(remaining) - 3_000)).toBeLessThan(30);
-    changeLeader(run);
+    run.changeLeader();
     const { answers } = beside(run, []);
-    expect(answers[0].done).toBe(done);
+    expect(answers[0].done).toBeGreaterThan(Number(done));
     const stages = answers.map(({ stage }) => stage).filter((each, i, all) => each !== all[i - 1]);
     expect(stages).toEqual(['copying', 'indexing', 'copying', 'comparing']);
   });
@@ -106,28 +101,32 @@ describe('an online migration (ML5)', () => {
   });
 
   describe.each([
-    ['the leader', changeLeader],
+    ['the leader', (run: OnlineRun) => run.changeLeader()],
     ['the schema', changeSchema],
   ])('that is set back by changes of %s', (_, change) => {
-    /** Changes it after every third request, of which each takes `turnMs`. */
+    /** Changes it after every request, each of which takes `turnMs`. */
     function interrupted(run: OnlineRun, times: number, turnMs: number): string {
       let requests = 0;
-      return run.finish(() => {
+      // On so slow a host, one batch cannot even look at all the leaves that are copied.
+      run.world.clock.tickMs = 1;
+      const outcome = run.finish(() => {
         run.world.clock.advance(turnMs);
-        if (++requests % 3 === 0) change(run);
-        return requests === 3 * times;
+        change(run);
+        return ++requests === times;
       });
+      run.world.clock.tickMs = 0;
+      return outcome;
     }
 
-    function halfCopied(): OnlineRun {
-      const run = new OnlineRun(table(1_600), DROP);
-      run.finish(() => Number(run.answer.done) > 800);
+    function copied(): OnlineRun {
+      const run = new OnlineRun(table(800), DROP);
+      run.finish(() => run.answer.compare !== undefined);
       return run;
     }
 
     it('fails once, leaves the table as it was, and ends when the changes do', () => {
-      const run = halfCopied();
-      expect(interrupted(run, 100, TURN_MS)).toBe('MIGRATION_STUCK');
+      const run = copied();
+      expect(interrupted(run, 100, 3 * TURN_MS)).toBe('MIGRATION_STUCK');
       expect(run.answer.message).toMatch(
         /^2: .* no further for 30\d s\. The leader or the schema has changed 4\d times .*: quorate migrate repair 2$/,
       );
@@ -140,10 +139,10 @@ describe('an online migration (ML5)', () => {
     });
 
     it.each([
-      ['many within a minute', 50, 300],
-      ['a few in ten minutes', 19, 10_000],
+      ['many within a minute', 50, 900],
+      ['a few in six minutes', 19, 20_000],
     ])('ends after %s', (_, times, turnMs) => {
-      const run = halfCopied();
+      const run = copied();
       expect(interrupted(run, times, turnMs)).toBe('copying');
       expect(run.finish()).toBe('applied');
     });
@@ -167,7 +166,7 @@ describe('an online migration (ML5)', () => {
       run.wait(ABANDONED_MS);
       expect(run.leftovers).toEqual([]);
       expect(run.cluster.look("select count(*) from pragma_table_info('t')")).toBe(4);
-      changeLeader(run);
+      run.changeLeader();
       expect(run.step()).toBe('MIGRATION_STUCK');
       expect(run.answer.message).toContain('rows a second');
       run.stallMs = 4_000;

@@ -1,6 +1,7 @@
 import { QuorateError } from '../../../common/base/index.ts';
 import type { ComparisonQuery, ComparisonResult } from '../../../common/migration-rules/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
+import type { ComparedPart } from '../migration/resume-point.ts';
 import { IndexKeys } from './index-keys.ts';
 import { IN_LIST, type Shadow } from './shadow.ts';
 import { ALL_ROWS } from './table-tree.ts';
@@ -10,37 +11,38 @@ const ROWS = 10_000;
 /** A result with this many differences is incomplete, and the query is repeated. */
 const DIFFERENCES_MAX = 2 * ROWS + 1;
 
+export const NOTHING_COMPARED: ComparedPart = { queries: 0, shadows: 0, low: `${ALL_ROWS.low}` };
+
+/** A query for the rowids up to `high`. */
+type Query = ComparisonQuery & { readonly high: string };
+
 /**
- * Checks that each shadow and its indexes equal its table (MI17), independently of `CopiedPages` and `SortedFill`. The
+ * Checks that each shadow and its indexes equal its table (MI17), independently of `TableCopy` and `SortedFill`. The
  * client runs the queries on a reader, so that no writer waits. A difference that a reader finds may be a write that the
  * next batch copies. So it counts only if it is still there when the copy has caught up.
  */
 export class Comparison {
-  /** Number of queries that have found no real difference. */
-  passed = 0;
+  compared: ComparedPart;
   readonly #id: string;
-  /** The shadows that are not completely compared. The first one is, below rowid `#low`. */
-  readonly #shadows: Shadow[];
-  #low = ALL_ROWS.low;
-  /** The first one's highest rowid when its comparison began. Following inserts beyond that might never end. */
-  #end: bigint | undefined;
-  #asked: (ComparisonQuery & { readonly high: bigint }) | undefined;
+  readonly #shadows: readonly Shadow[];
+  #asked: Query | undefined;
   /** The rowids that the reader has returned for `#asked`, as JSON. */
   #suspects: string | undefined;
 
   /** `id` must differ from that of every other comparison, so that no late result is taken for one of this. */
-  constructor(shadows: readonly Shadow[], id: string) {
-    this.#shadows = [...shadows];
+  constructor(shadows: readonly Shadow[], id: string, compared: ComparedPart) {
+    this.#shadows = shadows;
+    this.compared = compared;
     this.#id = id;
   }
 
   get hasPassed(): boolean {
-    return this.#shadows.length === 0;
+    return this.compared.shadows === this.#shadows.length;
   }
 
   /** About how many rows are compared. */
   get rows(): number {
-    return this.passed * ROWS;
+    return this.compared.queries * ROWS;
   }
 
   take(result: ComparisonResult | undefined): void {
@@ -56,29 +58,28 @@ export class Comparison {
   }
 
   #judge(sql: InternalSql): void {
-    const [shadow] = this.#shadows;
+    const { queries, shadows, end } = this.compared;
+    const shadow = this.#shadows[shadows];
     const suspects = this.#suspects;
     this.#suspects = undefined;
     if (suspects === undefined || this.#asked === undefined) return;
     if (sql.count`select json_array_length(${suspects})` >= DIFFERENCES_MAX) return;
     const missed = sql.first(differing(sql, shadow, IN_LIST), suspects);
     if (missed !== undefined) throw wrongCopy(shadow, `at rowid ${missed[0]}`);
-    this.passed++;
     const { high } = this.#asked;
     this.#asked = undefined;
-    this.#low = high + 1n;
-    if (high !== this.#end) return;
-    this.#shadows.shift();
-    this.#low = ALL_ROWS.low;
-    this.#end = undefined;
+    this.compared =
+      high === end
+        ? { ...NOTHING_COMPARED, queries: queries + 1, shadows: shadows + 1 }
+        : { queries: queries + 1, shadows, low: `${BigInt(high) + 1n}`, end };
   }
 
-  #nextQuery(sql: InternalSql): ComparisonQuery & { readonly high: bigint } {
-    const [shadow] = this.#shadows;
-    const low = this.#low;
-    this.#end ??= highestRowid(sql, shadow);
+  #nextQuery(sql: InternalSql): Query {
+    const shadow = this.#shadows[this.compared.shadows];
+    const { low, end = highestRowid(sql, shadow) } = this.compared;
+    this.compared = { ...this.compared, end };
     const last = `select cast(_rowid_ as text) from ${shadow.name} where _rowid_ between ?1 and ?2 order by _rowid_ limit 1 offset ${ROWS - 1}`;
-    const high = BigInt(sql.texts(last, low, this.#end)[0]?.[0] ?? this.#end);
+    const high = sql.texts(last, BigInt(low), BigInt(end))[0]?.[0] ?? end;
     const found = differing(sql, shadow, `between ${low} and ${high}`);
     return {
       id: `${this.#id} ${shadow.name} ${low}`,
@@ -89,9 +90,9 @@ export class Comparison {
 }
 
 /** Looks at the table too, since the shadow might wrongly lack its last rows. */
-function highestRowid(sql: InternalSql, { name, table }: Shadow): bigint {
+function highestRowid(sql: InternalSql, { name, table }: Shadow): string {
   const both = `select max(_rowid_) as id from ${name} union all select max(_rowid_) from ${table}`;
-  return BigInt(sql.texts(`select cast(ifnull(max(id), 0) as text) from (${both})`)[0][0]);
+  return sql.texts(`select cast(ifnull(max(id), 0) as text) from (${both})`)[0][0];
 }
 
 /** Returns a query for the rowids at which the shadow differs from its table, or lacks an entry in an index. */

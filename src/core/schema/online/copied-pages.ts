@@ -25,6 +25,7 @@ interface Subtree extends TreeNode {
 /** A leaf of a table. Its `pages` include those of overflow. */
 export interface Leaf extends TreeNode {
   readonly pages: number;
+  readonly overflow: readonly number[];
   readonly rows: number;
 }
 
@@ -107,13 +108,14 @@ export class CopiedPages {
         if (child.known !== undefined) this.#parents[child.page] = node.page;
       return this.#descend(walk, node.page, branchOf(children, true));
     }
-    let pages = 1;
-    for (const page of walk.tree.overflowPages(content)) {
+    const overflow = [...walk.tree.overflowPages(content)];
+    for (const page of overflow) {
       this.#adopt(page);
       this.#parents[page] = node.page;
-      pages++;
     }
-    if (walk.copy({ ...node, pages, rows: content.rows })) return content.rows;
+    const { page, low, high } = node;
+    const { rows } = content;
+    if (walk.copy({ page, low, high, pages: 1 + overflow.length, overflow, rows })) return rows;
     walk.stoppedAt = node.low;
     return undefined;
   }

@@ -3,6 +3,7 @@ import { testEngine } from '../../../../test/support/engine-pair.ts';
 import { InternalSql } from '../../engine/index.ts';
 import { PageStore, SlotArena } from '../../pages/index.ts';
 import { BatchBudget } from './batch-budget.ts';
+import { Journal } from './journal.ts';
 import { KeyOrder } from './key-order.ts';
 
 /** A bucket then has about 100 rows, and a run about 100 buckets. */
@@ -13,7 +14,7 @@ const BUCKET_ROWS = 100;
 function runsOf(rows: number, condition = '1'): number[][] {
   const connection = testEngine().open(new PageStore(new SlotArena()));
   connection.pinPolicy = 'head';
-  connection.execute(`create table t (k);
+  connection.execute(`create table t (k); create table journal (step integer primary key, result);
     with recursive n(i) as (select 0 union all select i + 1 from n limit ${rows})
     insert into t select i from n order by random()`);
   const sql = new InternalSql(connection);
@@ -22,7 +23,12 @@ function runsOf(rows: number, condition = '1'): number[][] {
   );
   const entries = (table: string, among: string): string =>
     `select k as k0, _rowid_ as r from ${table} where _rowid_ ${among} and ${condition}`;
-  const order = new KeyOrder('t', { entries, condition, order: 'k0' }, BATCH_PAGES);
+  const order = new KeyOrder(
+    't',
+    { entries, condition, order: 'k0' },
+    BATCH_PAGES,
+    new Journal('journal', 0),
+  );
   const budget = new BatchBudget({ ms: 1, pages: BATCH_PAGES, rows: 0 }, { now: () => 0 });
   const runs: number[][] = [];
   while (!order.isDone) {

@@ -1,27 +1,20 @@
 import type { InternalSql } from '../../engine/index.ts';
-import type { BatchBudget } from './batch-budget.ts';
 import { CopiedPages } from './copied-pages.ts';
 import type { IndexKeys } from './index-keys.ts';
+import type { Batch, Journal, Steps } from './journal.ts';
 import { IN_RANGE } from './shadow.ts';
-import { ALL_ROWS, type RowRange, TableTree } from './table-tree.ts';
+import { ALL_ROWS, TableTree } from './table-tree.ts';
 
 /** For each page that a batch may read: the most rows that one statement sorts, and that an average bucket has. */
 const CHUNK_ROWS = 40;
 const BUCKET_ROWS = 10;
 
-/** The transaction in which a step runs. */
-export interface Batch {
-  readonly sql: InternalSql;
-  readonly budget: BatchBudget;
-}
-
-/** Work in short steps. Before each, it yields the number of pages that the step reads, and is given a batch for it. */
-export type Steps<Result = void> = Generator<number, Result, Batch>;
-
 type Keys = Pick<IndexKeys, 'entries' | 'condition' | 'order'>;
 
-/** Adjacent leaves, whose rows one statement sorts. */
-interface Chunk extends RowRange {
+/** Adjacent leaves, whose rows one statement sorts. The rowids are strings, since JSON would round them. */
+interface Chunk {
+  readonly low: string;
+  readonly high: string;
   readonly pages: number;
   readonly rows: number;
 }
@@ -50,18 +43,20 @@ export class KeyOrder {
   readonly #table: string;
   readonly #keys: Keys;
   readonly #batchPages: number;
+  readonly #journal: Journal;
   readonly #leaves = new CopiedPages();
-  /** The rowid at which the next chunk begins; undefined = none is left. */
-  #from: bigint | undefined = ALL_ROWS.low;
+  /** The rowid at which the next chunk begins. */
+  #from = ALL_ROWS.low;
 
-  constructor(table: string, keys: Keys, batchPages: number) {
+  constructor(table: string, keys: Keys, batchPages: number, journal: Journal) {
     this.#table = table;
     this.#keys = keys;
     this.#batchPages = batchPages;
+    this.#journal = journal;
   }
 
   get isDone(): boolean {
-    return this.#from === undefined;
+    return this.#from > ALL_ROWS.high;
   }
 
   /** Sorts the next run, and returns its rowids bucket by bucket. */
@@ -70,8 +65,8 @@ export class KeyOrder {
     const query = this.#sorting(samples);
     const sorted: string[] = [];
     for (const { low, high, pages } of chunks) {
-      const { sql } = yield pages;
-      sorted.push(sql.texts(query, low, high)[0][0]);
+      const sort = ({ sql }: Batch): string => sql.texts(query, BigInt(low), BigInt(high))[0][0];
+      sorted.push(yield* this.#journal.step(pages, sort));
     }
     return inBuckets(sorted, samples.length + 1);
   }
@@ -82,16 +77,16 @@ export class KeyOrder {
       where _rowid_ ${IN_RANGE} and random() % ?3 = 0 and ${this.#keys.condition}`;
     const chunks: Chunk[] = [];
     const samples: string[] = [];
-    for (
-      let pages = 0, pagesMax = this.#batchPages;
-      this.#from !== undefined && pages < pagesMax;
-    ) {
-      const chunk = this.#nextChunk(yield 0, this.#from);
+    for (let pages = 0, pagesMax = this.#batchPages; !this.isDone && pages < pagesMax;) {
+      const chunk = yield* this.#journal.step(0, ({ sql }) => this.#nextChunk(sql));
+      const [low, high] = [BigInt(chunk.low), BigInt(chunk.high)];
+      this.#from = high + 1n;
       chunks.push(chunk);
       const bucketRows = Math.min(chunk.rows, BUCKET_ROWS * this.#batchPages);
       pagesMax = Math.max(pagesMax, bucketRows);
-      const { sql } = yield chunk.pages;
-      for (const [sample] of sql.texts(query, chunk.low, chunk.high, BigInt(bucketRows))) {
+      const draw = ({ sql }: Batch): string[] =>
+        sql.texts(query, low, high, BigInt(bucketRows)).flat();
+      for (const sample of yield* this.#journal.step(chunk.pages, draw)) {
         samples.push(sample);
         pages += Math.ceil(chunk.pages / chunk.rows);
       }
@@ -99,15 +94,16 @@ export class KeyOrder {
     return { chunks, samples };
   }
 
-  #nextChunk({ sql }: Batch, low: bigint): Chunk {
+  #nextChunk(sql: InternalSql): Chunk {
     let [pages, rows] = [0, 0];
-    this.#from = this.#leaves.walk(new TableTree(sql, this.#table), low, (leaf) => {
+    const next = this.#leaves.walk(new TableTree(sql, this.#table), this.#from, (leaf) => {
       if (2 * pages >= this.#batchPages || rows >= CHUNK_ROWS * this.#batchPages) return false;
       pages += leaf.pages;
       rows += leaf.rows;
       return true;
     });
-    return { low, high: this.#from === undefined ? ALL_ROWS.high : this.#from - 1n, pages, rows };
+    const high = next === undefined ? ALL_ROWS.high : next - 1n;
+    return { low: `${this.#from}`, high: `${high}`, pages, rows };
   }
 
   /** Returns a query for the sorted rowids of a chunk, with a semicolon in the place of each sample. */

@@ -1,4 +1,4 @@
-import type { Clock } from '../../../common/base/index.ts';
+import type { Clock, HashFactory } from '../../../common/base/index.ts';
 import type {
   ComparisonQuery,
   ComparisonResult,
@@ -8,11 +8,13 @@ import type {
 import type { InternalSql } from '../../engine/index.ts';
 import type { GivenUp } from '../migration/given-up.ts';
 import { outrun, type Pace, RAISE_STALL_MS, type Race } from '../migration/pace.ts';
+import type { ResumePoint } from '../migration/resume-point.ts';
 import type { CopyPosition } from '../migration/setbacks.ts';
-import { BatchBudget, type BatchSize, FIRST_ROWS } from './batch-budget.ts';
+import { BatchBudget, type BatchSize } from './batch-budget.ts';
 import { Comparison } from './comparison.ts';
+import { evidenceOf, resumePointOf } from './resume.ts';
 import type { Shadow } from './shadow.ts';
-import type { SortedFill } from './sorted-fill.ts';
+import { SortedFill } from './sorted-fill.ts';
 import { type Backlog, TableCopy } from './table-copy.ts';
 import { ALL_ROWS } from './table-tree.ts';
 
@@ -20,6 +22,16 @@ import { ALL_ROWS } from './table-tree.ts';
 const TAKEOVER_MS = 1_000;
 /** More than the rows or steps of any phase. */
 const PHASE_SIZE = 2 ** 40;
+
+/** What a copy begins with. */
+export interface CopyStart {
+  /** Differs from that of every other copy. */
+  readonly id: string;
+  readonly hash: HashFactory;
+  readonly batchPages: number;
+  /** What the last batch has left, under any leader. */
+  readonly stored: ResumePoint | undefined;
+}
 
 export interface CopyStep {
   readonly name: string;
@@ -50,20 +62,33 @@ export class OnlineCopy {
   readonly #tables: readonly TableCopy[];
   readonly #comparison: Comparison;
   readonly #fill: SortedFill | undefined;
+  readonly #salt: string;
   /** The table and rowid at which the next batch begins. Going round keeps busy rows from starving the others. */
-  #table = 0;
-  #from = ALL_ROWS.low;
-  #rows = FIRST_ROWS;
-  #last: { by: string; at: number; progress: MigrationProgress } | undefined;
-  /** Whether the comparison has asked for a query. */
-  #isComparing = false;
+  #table: number;
+  #from: bigint;
+  /** The rows before the point at which this object has joined the first pass; undefined = that pass is over. */
+  #earlierRows: number | undefined;
+  #rows: number;
+  #last:
+    | { by: string; at: number; progress: MigrationProgress; resume: ResumePoint | undefined }
+    | undefined;
+  /** Whether a batch of this object has left nothing. Until then, it may have to look at every leaf. */
+  #hasCaughtUp = false;
 
-  /** With a `fill`, only that is done. It ends with a change of the schema, after which another object goes on. */
-  constructor(shadows: readonly Shadow[], fill: SortedFill | undefined, id: string) {
+  /** If a shadow waits for a sorted fill, only that is done. It ends with a change of the schema, and so with this object. */
+  constructor(sql: InternalSql, shadows: readonly Shadow[], start: CopyStart) {
+    const filled = SortedFill.nextShadow(sql, shadows);
+    const written = filled ? [filled.staging] : shadows;
+    const { salt, firstPass, steps, compared, rows } = resumePointOf(sql, written, start.stored);
     this.shadows = shadows;
-    this.#fill = fill;
-    this.#tables = (fill ? [fill.staging] : shadows).map((shadow) => new TableCopy(shadow));
-    this.#comparison = new Comparison(shadows, id);
+    this.#salt = salt;
+    this.#rows = rows;
+    this.#table = firstPass?.table ?? 0;
+    this.#from = BigInt(firstPass?.from ?? ALL_ROWS.low);
+    this.#earlierRows = firstPass?.rows;
+    this.#fill = filled && new SortedFill(sql, filled, start.batchPages, steps);
+    this.#tables = written.map((shadow) => new TableCopy(shadow, { hash: start.hash, salt }));
+    this.#comparison = new Comparison(shadows, start.id, compared);
   }
 
   noteWritten(pages: readonly number[]): void {
@@ -81,9 +106,10 @@ export class OnlineCopy {
     this.#comparison.take(step.compared);
     const last = this.#last;
     const isTaken = last !== undefined && last.by !== by && clock.now() < last.at + TAKEOVER_MS;
-    if (isTaken && !this.#comparison.hasPassed)
+    if (isTaken && !this.#isReady)
       return {
         ...last.progress,
+        resume: last.resume,
         reached: this.#reached(),
         isReady: false,
         maySwitch: false,
@@ -100,6 +126,7 @@ export class OnlineCopy {
     const hasCaughtUp = fill?.hasBegun || this.#copy(sql, budget);
     const backlogs = hasCaughtUp ? [] : this.#tables.map((table) => table.backlog(sql));
     if (hasCaughtUp) {
+      this.#hasCaughtUp = true;
       pace.noteCaughtUp();
       fill?.advance(sql, budget);
     } else if (!isOnlyPurging(budget)) {
@@ -109,18 +136,46 @@ export class OnlineCopy {
     }
     if (budget.rows > 0) this.#rows = budget.nextRows(sql.connection.flush());
     const compare = hasCaughtUp && !fill ? this.#comparison.advance(sql) : undefined;
-    this.#isComparing ||= compare !== undefined;
-    const isReady = this.#comparison.hasPassed;
     const progress = this.#progress(backlogs, step.done);
-    this.#last = { by, at: clock.now(), progress };
+    const resume = this.#resumePoint(sql, scale);
+    this.#last = { by, at: clock.now(), progress, resume };
+    const isReady = this.#isReady;
     const maySwitch = isReady && hasCaughtUp;
     const isFirstBatch = last === undefined;
-    return { ...progress, reached: this.#reached(), isReady, isFirstBatch, maySwitch, compare };
+    return {
+      ...progress,
+      reached: this.#reached(),
+      isReady,
+      isFirstBatch,
+      maySwitch,
+      compare,
+      resume,
+    };
   }
 
-  /** Number of rows that this object has found to be copied. */
+  get #isReady(): boolean {
+    return this.#hasCaughtUp && this.#comparison.hasPassed;
+  }
+
+  #resumePoint(sql: InternalSql, scale: number): ResumePoint | undefined {
+    if (this.#fill?.isOver) return undefined;
+    const written = this.#tables.map(({ shadow }) => shadow);
+    const firstPass = { table: this.#table, from: `${this.#from}`, rows: this.#copiedRows };
+    return {
+      evidence: evidenceOf(sql, written),
+      salt: this.#salt,
+      firstPass: this.#earlierRows === undefined ? undefined : firstPass,
+      steps: this.#fill?.journal.length ?? 0,
+      compared: this.#comparison.compared,
+      scale,
+      rows: this.#rows,
+    };
+  }
+
+  /** Number of rows that are known to be copied. */
   get #copiedRows(): number {
-    return sum(this.#tables, (table) => table.rows);
+    if (this.#earlierRows === undefined) return sum(this.#tables, (table) => table.rows);
+    return this.#earlierRows + sum(this.#tables, (table) => table.finishedRows);
   }
 
   /** Rows that have to be checked again are still in the copy, so `done` stays at least what it was `before`. */
@@ -131,12 +186,9 @@ export class OnlineCopy {
     };
     if (this.#fill?.hasBegun)
       return left('indexing', (this.#copiedRows || done) - this.#fill.indexedRows);
-    if (this.#isComparing && !this.#comparison.hasPassed)
+    if (this.#hasCaughtUp && !this.#comparison.hasPassed)
       return left('comparing', this.#copiedRows - this.#comparison.rows);
-    return left(
-      'copying',
-      sum(backlogs, (each) => each.rowsLeft),
-    );
+    return left('copying', sum(backlogs, (each) => each.rowsLeft) - (this.#earlierRows ?? 0));
   }
 
   /** `race` counts leaves. `canGrow` is false if `transactionBytes` limits the batches, and not their time. */
@@ -153,7 +205,7 @@ export class OnlineCopy {
   #reached(): number {
     const fill = this.#fill;
     const first = 2 * (fill ? this.shadows.indexOf(fill.shadow) : this.shadows.length);
-    const work = fill ? fill.work : this.#comparison.passed;
+    const work = fill ? fill.work : this.#comparison.compared.queries;
     return work > 0 ? (first + 1) * PHASE_SIZE + work : first * PHASE_SIZE + this.#copiedRows;
   }
 
@@ -165,6 +217,7 @@ export class OnlineCopy {
       this.#from = stoppedAt ?? ALL_ROWS.low;
       if (stoppedAt !== undefined) return false;
       this.#table = (this.#table + 1) % tables.length;
+      if (this.#table === 0) this.#earlierRows = undefined;
     }
     return true;
   }

@@ -78,13 +78,13 @@ describe('a write after the copy', () => {
 
 describe('the copy', () => {
   /** Sends one request while the leader is very slow, and then waits until the migration may go on. */
-  function stall(run: OnlineRun): readonly unknown[] {
+  function stall(run: OnlineRun, pauseMs = 20_000): readonly unknown[] {
     run.world.clock.tickMs = 100;
     const { code, answer } = run.cluster.migrate(run.release, '2', { online: {}, stallMs: 30 });
     run.world.clock.tickMs = 0;
     run.settle();
     expect(run.step()).toBe('MIGRATION_HELD');
-    run.world.clock.advance(20_000);
+    run.world.clock.advance(pauseMs);
     return [code, answer.message];
   }
   const LIMIT = expect.stringContaining('more than 1000 ms');
@@ -106,9 +106,10 @@ describe('the copy', () => {
     for (let i = 0; i < 4; i++) {
       const known = entries();
       run.finish(() => entries() > known);
-      expect(stall(run)).toEqual(['MIGRATION_BLOCKED', LIMIT]);
+      expect(stall(run, 5_000)).toEqual(['MIGRATION_BLOCKED', LIMIT]);
     }
-    expect(stall(run)).toEqual(['MIGRATION_BLOCKED', LIMIT]);
+    // The last two pauses together are too short for the copy to count as abandoned.
+    expect(stall(run, 10_000)).toEqual(['MIGRATION_BLOCKED', LIMIT]);
     run.finish(() => !run.isFilling);
     run.step();
     expect(stall(run)).toEqual(['MIGRATION_BLOCKED', LIMIT]);
@@ -175,14 +176,12 @@ describe('the copy', () => {
     const some = 'select randomblob(900) from pragma_function_list limit 20';
     for (let i = 0; i < 30; i++) run.write(`insert into t ${some}`);
     run.finish(() => run.answer.compare !== undefined);
-    run.world.unlead();
-    run.world.lead();
+    run.changeLeader();
     for (let i = 0; i < 10; i++)
       run.write(`update t set k = randomblob(900) where rowid % 30 = ${i}`);
     expect(run.finish()).toBe('applied');
     expect(run.read(contentOf).integrity).toEqual(['ok']);
-    run.world.unlead();
-    run.world.lead();
+    run.changeLeader();
     run.cluster.register('node-1', run.release);
     run.wait(1);
     expect(run.leftovers).toEqual([]);
@@ -199,8 +198,7 @@ describe('the copy', () => {
 
   it('is reused by the next leader, which writes only what differs', () => {
     const run = copied();
-    run.world.unlead();
-    run.world.lead();
+    run.changeLeader();
     run.write('delete from t where id = 7');
     const bytes = (): number => run.world.log.reduce((sum, { command }) => sum + command.length, 0);
     const before = bytes();
@@ -222,8 +220,7 @@ describe('the copy', () => {
 
   it('is removed by the next leader if nobody goes on with it', () => {
     const run = copied();
-    run.world.unlead();
-    run.world.lead();
+    run.changeLeader();
     run.cluster.register('node-1', run.release);
     run.wait(1_000);
     expect(run.leftovers).not.toEqual([]);

@@ -219,7 +219,7 @@ function disturbances(run: OnlineRun, draw: Drawing): [name: string, weight: num
     ['shipped pages', 30, shippedPages],
     ['vacuum', 1, () => world.statement('vacuum')],
     ['analyze', 1, () => world.statement('analyze')],
-    ['failover', 1, failover],
+    ['failover', 8, failover],
     [
       'backup or restore',
       3,

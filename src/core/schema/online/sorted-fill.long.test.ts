@@ -3,7 +3,7 @@ import { contentOf, OnlineRun } from '../../../../test/support/machine/online-ru
 import { members } from '../../../../test/support/machine/world.ts';
 import { ABANDONED_MS } from '../../../common/migration-rules/index.ts';
 import { ABILITIES, SORTED_FILL } from '../../../common/wire/index.ts';
-import { InternalSql } from '../../engine/index.ts';
+import type { InternalSql } from '../../engine/index.ts';
 
 const VALUES = `case i % 11 when 0 then null when 1 then i % 7 when 2 then i % 7 + 0.0 when 3 then cast(i % 7 as text)
   when 4 then 'k' || i % 5 when 5 then 'K' || i % 5 when 6 then 'k' || i % 5 || ' ' when 7 then x'00ff'
@@ -50,10 +50,7 @@ function expectPlainResult(run: OnlineRun): void {
 /** Changes the tables of the migration, as only a bug could. `statement` gets the name of the one with the keys. */
 function damage(run: OnlineRun, statement: (keys: string) => string): void {
   const [keys] = run.leftovers.filter((name) => name.includes('keys'));
-  const database = run.world.machine.database('main.db');
-  const sql = new InternalSql(database.openPrivate());
-  sql.transaction(() => sql.rows(statement(keys)));
-  sql.connection.close();
+  run.writeInternally(statement(keys));
   run.write("update t set v = 1 where k = 'k1'");
 }
 
@@ -127,8 +124,7 @@ it('is not used beside a member that does not know it', () => {
 describe('a fill that has begun', () => {
   it('goes on under the next leader, although the rows have changed', () => {
     const run = filling();
-    run.world.unlead();
-    run.world.lead();
+    run.changeLeader();
     run.write("update t set k = k || 'x'");
     run.step();
     expect(run.isFilling).toBe(true);

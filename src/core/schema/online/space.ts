@@ -11,6 +11,8 @@ const SAMPLES = 32;
 const ENTRY_BYTES = 8;
 /** Keys that come in no order leave the pages of an index partly empty. */
 const INDEX_SLACK = 1.25;
+/** Bytes that a row takes in the journal of a sorted fill, for each index. */
+const JOURNAL_BYTES = 8;
 
 /** Throws MIGRATION_FAILED if the shadows would not fit into the free pages and the `growth` that is allowed. */
 export function checkSpace(sql: InternalSql, shadows: readonly Shadow[], growth: number): void {
@@ -34,7 +36,9 @@ function estimateBytes(sql: InternalSql, { plan, table }: Shadow): number {
   ];
   const sumOf = (columns: readonly ColumnShape[]): string =>
     `(select sum(column1) from (values (${bytesOf(columns).join('), (')})))`;
-  const indexes = plan.built.map(({ inputs }) => ` + ${INDEX_SLACK} * ${sumOf(inputs)}`);
+  const indexes = plan.built.map(
+    ({ inputs }) => ` + ${INDEX_SLACK} * ${sumOf(inputs)} + ${JOURNAL_BYTES}`,
+  );
   const query = `select total(${sumOf(plan.columns)}${indexes.join('')}) from ${table} where _rowid_ between ?1 and ?2`;
   const tree = new TableTree(sql, plan.old.name);
   let bytes = 0;

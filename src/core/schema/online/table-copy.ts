@@ -1,8 +1,10 @@
-import { must, QuorateError, type Value } from '../../../common/base/index.ts';
+import { must, QuorateError } from '../../../common/base/index.ts';
 import { type InternalSql, inSavepoint, type Statement } from '../../engine/index.ts';
 import type { BatchBudget } from './batch-budget.ts';
 import { CopiedPages, type Leaf } from './copied-pages.ts';
 import { LeafCount } from './leaf-count.ts';
+import { type DigestSettings, LeafDigests } from './leaf-digests.ts';
+import { runWith } from './run-with.ts';
 import { IN_RANGE, type Shadow } from './shadow.ts';
 import { type RowRange, TableTree } from './table-tree.ts';
 
@@ -19,13 +21,17 @@ export interface Backlog {
 /** Keeps one shadow up with its table. */
 export class TableCopy {
   readonly shadow: Shadow;
+  /** Number of rows in the leaves that were finished, counted each time. */
+  finishedRows = 0;
+  readonly #digests: DigestSettings;
   readonly #pages = new CopiedPages();
   readonly #leaves = new LeafCount();
   /** The leaves that were read so far, and their rows. */
   readonly #seen = { leaves: 0, rows: 0 };
 
-  constructor(shadow: Shadow) {
+  constructor(shadow: Shadow, digests: DigestSettings) {
     this.shadow = shadow;
+    this.#digests = digests;
   }
 
   /** Number of rows that were copied at the end of the last batch. */
@@ -56,6 +62,8 @@ export class TableCopy {
    */
   copy(sql: InternalSql, from: bigint, budget: BatchBudget): bigint | undefined {
     const { shadow } = this;
+    const tree = new TableTree(sql, shadow.plan.old.name);
+    const digests = new LeafDigests(sql, shadow.leaves, tree, this.#digests);
     const compile = (text: string): Statement => must(sql.connection.prepareAsIs(text));
     const purge = compile(
       `delete from ${shadow.name} where _rowid_ in (${shadow.stale(IN_RANGE)} limit ?3)`,
@@ -68,56 +76,68 @@ export class TableCopy {
     );
     const probe = compile(`select 1 from ${shadow.name} where _rowid_ ${IN_RANGE}`);
     const write = (statement: Statement, { low, high }: RowRange): boolean => {
-      run(statement, [low, high, BigInt(budget.rowsLeft)]);
+      runWith(statement, [low, high, BigInt(budget.rowsLeft)]);
       const rows = Number(sql.connection.changes);
       if (statement !== purge) budget.insertedRows += rows;
       return budget.spendRows(rows);
     };
     const copyRange = (range: RowRange): boolean => {
-      const hasRows = run(probe, [range.low, range.high]);
+      if (!digests.forget(range)) return false;
+      const hasRows = runWith(probe, [range.low, range.high]);
       if (hasRows && !write(purge, range)) return false;
       for (let statement = hasRows ? insert : insertFirst; ; statement = insert) {
         try {
           return write(statement, range);
         } catch (error) {
-          if (!isDuplicate(error) || !this.#purgeConflicts(sql, range)) throw error;
+          if (!isDuplicate(error) || !this.#purgeConflicts(sql, range, digests)) throw error;
         }
       }
     };
     try {
-      return this.#inRanges(new TableTree(sql, shadow.plan.old.name), from, budget, copyRange);
+      return this.#inRanges(tree, digests, from, budget, copyRange);
     } finally {
       for (const statement of [purge, insert, insertFirst, probe]) statement.release();
+      digests.release();
     }
   }
 
   /** Calls `copy` for each range of adjacent leaves that need it, until it returns false. Returns where to go on. */
   #inRanges(
     tree: TableTree,
+    digests: LeafDigests,
     from: bigint,
     budget: BatchBudget,
     copy: (range: RowRange) => boolean,
   ): bigint | undefined {
-    let waiting: Leaf[] = [];
+    let waiting: (Leaf & { readonly digest: Uint8Array })[] = [];
     let rows = 0;
     const copyWaiting = (): boolean => {
       const last = waiting.at(-1);
       if (last === undefined) return true;
       budget.ranges++;
       if (!copy({ low: waiting[0].low, high: last.high })) return false;
+      for (const leaf of waiting) digests.add(leaf, leaf.digest);
       budget.finishedLeaves += waiting.length;
+      this.finishedRows += rows;
       [waiting, rows] = [[], 0];
       return true;
     };
     const stoppedAt = this.#pages.walk(tree, from, (leaf) => {
       this.#seen.leaves++;
       this.#seen.rows += leaf.rows;
+      const digest = digests.compute(leaf);
+      if (digests.has(leaf, digest)) {
+        if (!budget.spendLook(leaf.pages)) return false;
+        budget.finishedLeaves++;
+        this.finishedRows += leaf.rows;
+        return true;
+      }
       // A changed row counts twice, since it is deleted and inserted.
       const rowsMax = Math.min(RANGE_ROWS, budget.rowsLeft / 2);
       const fits = waiting.length < RANGE_LEAVES && rows + leaf.rows <= rowsMax;
       const joins = fits && waiting.at(-1)?.high === leaf.low - 1n;
       if (!(joins || copyWaiting()) || !budget.spendPages(leaf.pages)) return false;
-      waiting.push(leaf);
+      waiting.push({ ...leaf, digest });
       rows += leaf.rows;
       return true;
     });
@@ -131,23 +151,15 @@ export class TableCopy {
    * A row may collide with an outdated one elsewhere in the shadow, which has since given up its unique value. Deletes
    * such rows, which a later batch would do anyway. Returns false if there are none, so that the duplicate is real.
    */
-  #purgeConflicts(sql: InternalSql, { low, high }: RowRange): boolean {
+  #purgeConflicts(sql: InternalSql, { low, high }: RowRange, digests: LeafDigests): boolean {
     const { name } = this.shadow;
     const upsert = `insert into ${this.shadow.insertion(IN_RANGE)} limit 1
-      on conflict do update set _rowid_ = _rowid_ returning _rowid_`;
-    const [[other]] = inSavepoint(sql, () => sql.rows(upsert, low, high));
-    sql.rows(`delete from ${name} where _rowid_ in (${this.shadow.stale('= ?1')})`, other);
-    return sql.connection.changes > 0n;
-  }
-}
-
-/** Returns whether the statement has a result. */
-function run(statement: Statement, values: readonly Value[]): boolean {
-  for (const [i, value] of values.entries()) statement.bind(i + 1, value);
-  try {
-    return statement.step();
-  } finally {
-    statement.reset();
+      on conflict do update set _rowid_ = _rowid_ returning cast(_rowid_ as text)`;
+    const other = BigInt(inSavepoint(sql, () => sql.texts(upsert, low, high))[0][0]);
+    if (!sql.has(this.shadow.stale('= ?1'), other)) return false;
+    digests.forget({ low: other, high: other });
+    sql.rows(`delete from ${name} where _rowid_ = ?1`, other);
+    return true;
   }
 }
 

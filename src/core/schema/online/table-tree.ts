@@ -1,4 +1,4 @@
-import { must, QuorateError, SQLITE, viewOf } from '../../../common/base/index.ts';
+import { must, PAGE_SIZE_BYTES, QuorateError, SQLITE, viewOf } from '../../../common/base/index.ts';
 import type { InternalSql } from '../../engine/index.ts';
 import { RESERVED_BYTES_AT, TreePage } from '../../pages/index.ts';
 
@@ -25,6 +25,7 @@ export interface NodeContent {
 /** Where an interior page has the positions of its cells: https://www.sqlite.org/fileformat2.html#b_tree_pages */
 const CELL_POINTERS_AT = 12;
 const CELL_COUNT_AT = 3;
+const ZEROES = new Uint8Array(PAGE_SIZE_BYTES);
 
 /** The b-tree of a table, as it was when the open transaction began. Throws SQLITE_CORRUPT. */
 export class TableTree {
@@ -84,11 +85,14 @@ export class TableTree {
       let page = first;
       for (let left = bytes; left > 0 && page !== 0; left -= this.#usableBytes - 4) {
         yield page;
-        // The page file does not store a page of zeroes.
-        const image = this.#image(page);
-        page = image === undefined ? 0 : viewOf(image).getUint32(0);
+        page = viewOf(this.content(page)).getUint32(0);
       }
     }
+  }
+
+  /** Returns the content of a page. The page file does not store one of zeroes. */
+  content(page: number): Uint8Array {
+    return this.#image(page) ?? ZEROES;
   }
 
   #image(page: number): Uint8Array | undefined {

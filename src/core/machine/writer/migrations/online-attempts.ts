@@ -36,7 +36,7 @@ const COPYING = { outcome: 'begun', complete: false, done: 0 };
 
 /** Returns what this leader knows of the online migrations and backfills of the request's database. */
 export function onlineOf({ state, database }: SchemaWork): OnlineMigrations {
-  database.online ??= new OnlineMigrations(state.clock, state.limits, state.members);
+  database.online ??= new OnlineMigrations(state.clock, state.sha256, state.limits, state.members);
   return database.online;
 }
 
@@ -81,7 +81,7 @@ function advanceOrPause(work: SchemaWork, request: Request): object | undefined 
 function advance(work: SchemaWork, request: Request): object | undefined {
   const progress = copySome(work, request);
   if (progress === undefined) return undefined;
-  const { maySwitch, reached: _, isFirstBatch: __, ...told } = progress;
+  const { maySwitch, reached: _, isFirstBatch: __, resume: ___, ...told } = progress;
   if (!maySwitch) return { ...COPYING, ...told };
   // This request has the write lock until it ends, so the shadows still lack nothing.
   const answer = migrate(work, request, onlineOf(work).prepared(request));
@@ -110,7 +110,7 @@ function copySome(work: SchemaWork, request: Request) {
       request,
       schemaScript(request.sql, request.lenient),
       growth,
-      store.job(entry).progress.done,
+      store.job(entry).recordedCopy,
     );
     if (progress === undefined) store.job(entry).forgetOnline();
     else store.job(entry).putOnline(progress, state.clock.wallMs());
@@ -122,7 +122,10 @@ function copySome(work: SchemaWork, request: Request) {
     database.online?.forget(request);
     const { code, message } = failureOf(error);
     if (code === 'MIGRATION_FAILED' || code === 'SQLITE_FULL')
-      note(work, request, (store, entry) => store.job(entry).attempt(message));
+      note(work, request, (store, entry) => {
+        store.job(entry).attempt(message);
+        store.job(entry).forgetResumePoint();
+      });
     throw error;
   }
 }
