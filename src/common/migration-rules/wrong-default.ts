@@ -27,6 +27,6 @@ export function defaultRemedy({ kind, table, column, value, correction }: WrongD
   return (
     `write ${correction === undefined ? 'JSON in single quotes, such as ' : ''}DEFAULT ${literal}. ` +
     'If a database has already applied the migration, cover it with lenientUntil (--lenient-until) instead, ' +
-    `and repair the rows in a new one: UPDATE ${on} SET ${name} = ${literal} WHERE ${name} = ${value}`
+    `and in a new one, correct the default with a rebuild and repair the rows: UPDATE ${on} SET ${name} = ${literal} WHERE ${name} = ${value}`
   );
 }
