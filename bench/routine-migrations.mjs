@@ -9,7 +9,8 @@ import { parseArgs } from 'node:util';
 import { connect, defineMigrations, migrationsFromFolder, sqlMigration } from 'quorate';
 import { quoteIdentifier } from '../src/common/sql/index.ts';
 import { freeAddress } from '../test/support/launch/free-port.js';
-import { migrationsOf } from './everyday/inputs.ts';
+import { migrationsOf, times } from './everyday/inputs.ts';
+import { median } from './load/figures.ts';
 import { busiestThread, milliseconds, whileWriting } from './load/writer-pauses.mjs';
 import { describeHost, startNode } from './servers/command-node.mjs';
 import { installEngine } from './servers/peer-packages.ts';
@@ -29,9 +30,7 @@ const WRITE_GAP_MS = 2;
 const BUSY_WRITE = `CREATE TABLE busy AS
   WITH RECURSIVE s(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM s WHERE i < 3e6) SELECT max(i) FROM s`;
 
-const times = (count, create) => Array.from({ length: count }, (_, i) => create(i));
 const numbersIn = (list) => list.split(',').filter(Boolean).map(Number);
-const median = (numbers) => numbers.toSorted((a, b) => a - b)[numbers.length >> 1];
 
 const COLUMNS = ['id', 'owner', 'slug', 'title', 'email', 'state', 'data', 'createdAt'];
 const table = (name, parent, more = []) => `CREATE TABLE ${name} (
