@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import {
   cpSync,
   existsSync,
@@ -14,11 +13,8 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import type * as quorate from '../../src/index.ts';
-import {
-  fillCache,
-  installReleasedSqlite,
-  RELEASE_CACHE,
-} from '../support/launch/release-cache.ts';
+import { cachedFolder } from '../support/launch/cache.ts';
+import { installReleasedSqlite } from '../support/launch/released-sqlite.ts';
 import { runCommand } from '../support/processes/processes.ts';
 
 /** The name and the commit of every release, oldest first. Each has samples in `testdata/releases`. */
@@ -75,9 +71,8 @@ const KEPT = ['package.json', 'bin', 'dist/app', 'dist/dashboard', 'dist/sqlite'
  */
 export async function buildRelease(commit: string, directory: string): Promise<BuiltRelease> {
   // Apart from SQLite, a release is built with the packages of this checkout, so other packages need another build.
-  const packages = createHash('sha256').update(readFileSync(join(CHECKOUT, 'package-lock.json')));
-  const cached = join(RELEASE_CACHE, `${commit}-${packages.digest('hex').slice(0, 8)}`);
-  await fillCache(cached, (staged) => buildInto(staged, commit));
+  const packages = readFileSync(join(CHECKOUT, 'package-lock.json'), 'utf8');
+  const cached = await cachedFolder(commit, [packages], (staged) => buildInto(staged, commit));
   cpSync(cached, directory, { recursive: true });
   symlinkSync(join(CHECKOUT, 'node_modules'), join(directory, 'node_modules'));
   return {

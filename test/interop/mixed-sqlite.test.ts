@@ -5,7 +5,7 @@ import process from 'node:process';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, expect, test } from 'vitest';
 import { connect } from '../../src/index.ts';
-import { releasedSqlite } from '../support/launch/release-cache.ts';
+import { releasedSqlite } from '../support/launch/released-sqlite.ts';
 import { caughtUp, lead, votersAmong } from '../support/processes/members.ts';
 import { freePort, NodeProcess } from '../support/processes/processes.ts';
 import { PROGRAM } from '../support/processes/program.ts';

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
+import { CACHE } from '../support/launch/cache.ts';
 import { runCommand } from '../support/processes/processes.ts';
 
 const GO_LIBRARIES = '/usr/share/gocode';
@@ -48,7 +49,7 @@ export async function buildPeers(): Promise<Peers | string> {
     GO111MODULE: 'off',
     GOPATH: GO_LIBRARIES,
     GOFLAGS: '',
-    GOCACHE: join(directory, 'cache'),
+    GOCACHE: join(CACHE, 'go'),
     // Debian's libdqlite asks for it.
     CGO_LDFLAGS_ALLOW: '-Wl,-z,now',
   };

@@ -24,23 +24,21 @@ cpSync(fileURLToPath(new URL('sqlite3-package', import.meta.url)), root, { recur
  * The package's own script would download a binary or Node's headers, which are not in npm's registry. So it is compiled
  * here, with the headers of the running Node, and without optimisation, which would take minutes.
  */
-async function install(): Promise<CommandResult> {
-  const packages = ['sqlite3@6.0.1', 'node-gyp@13.2.0', 'sequelize@6.37.8'];
-  const installed = await installPackages(root, ['--ignore-scripts', ...packages]);
-  if (installed.code !== 0) return installed;
+async function compile(installation: string): Promise<CommandResult> {
   const command = [
     process.execPath,
-    join(root, 'node_modules/node-gyp/bin/node-gyp.js'),
+    join(installation, 'node_modules/node-gyp/bin/node-gyp.js'),
     'rebuild',
     '--loglevel=error',
-    `--directory=${join(root, 'node_modules/sqlite3')}`,
+    `--directory=${join(installation, 'node_modules/sqlite3')}`,
     `--nodedir=${join(process.execPath, '../..')}`,
   ];
   const env = { CFLAGS: '-O0 -w', CXXFLAGS: '-O0 -w' };
   return await runCommand(command, { env, limitMs: BUILD_LIMIT_MS });
 }
 
-const { code, output } = await install();
+const packages = ['sqlite3@6.0.1', 'node-gyp@13.2.0', 'sequelize@6.37.8'];
+const { code, output } = await installPackages(root, ['--ignore-scripts', ...packages], compile);
 const missing = code === 0 ? undefined : output.trim().slice(-2000);
 
 test('the package sqlite3 can be built where it is required', () => {

@@ -8,7 +8,7 @@ import { DamagedPage, DiskError } from '../../../src/common/base/index.ts';
 import {
   installReleasedSqlite,
   SQLITE_PACKAGE,
-} from '../../../test/support/launch/release-cache.ts';
+} from '../../../test/support/launch/released-sqlite.ts';
 import type { NodeCode } from '../world/node-code.ts';
 
 /** The commit of the previous release, 0.9.0. */

@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import process from 'node:process';
 import { blocks, samples } from './documented-samples.js';
-import { Background, install, run as runProgram } from './run-program.js';
+import { Background, run as runProgram } from './run-program.js';
 
 const TUTORIAL = 'docs/start/first-hour.md';
 /**
@@ -15,14 +15,17 @@ const run = (program, args, cwd) => runProgram(program, args, cwd, ENVIRONMENT);
 /** Returns the path of an installed program. npx would take half a second to find it. */
 const bin = (project, name) => join(project, 'node_modules', '.bin', name);
 
+/** Returns the tools that the samples import, with their versions. */
+export function packagesOfSamples() {
+  return [...new Set(samples().flatMap((sample) => sample.packages))];
+}
+
 /**
- * Runs the samples of all pages, each in its own directory, with the tools that they import. TypeScript is compiled
+ * Runs the samples of all pages, each in its own directory of a project with `packagesOfSamples`. TypeScript is compiled
  * first, as strictly as `options` say.
  */
 export function runSamples(project, compiler, options) {
   const all = samples();
-  const packages = [...new Set(all.flatMap((sample) => sample.packages))];
-  install(project, '--prefer-offline', '--ignore-scripts', ...packages);
   const compilerOptions = {
     ...options,
     lib: ['es2022'],
@@ -51,7 +54,6 @@ export function runSamples(project, compiler, options) {
     runProgram(process.execPath, ['sample.js'], join(project, 'samples', name), environment);
     console.log(`${name}: ran`);
   }
-  console.log(`they ran with ${packages.join(' ')}`);
 }
 
 /** Returns the variables of each instance that the tutorial starts: those of its own line, and the exported ones. */

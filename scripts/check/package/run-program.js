@@ -2,6 +2,7 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
+import { installPackages } from '../../../test/support/processes/packages.ts';
 
 // Node reads the certificates that this variable names at each start, which takes longer than the rest of a short
 // program. Only npm needs them.
@@ -26,6 +27,12 @@ export function install(directory, ...args) {
     ['install', '--silent', '--no-audit', '--no-fund', '--prefix', '.', ...args],
     directory,
   );
+}
+
+/** Like `install`, for exact versions, which the tests' cache keeps. */
+export async function installPinned(directory, ...args) {
+  const { code, output } = await installPackages(directory, args);
+  if (code !== 0) throw new Error(output);
 }
 
 /** A program that runs in the background. */

@@ -7,7 +7,7 @@ import { afterAll, expect, onTestFailed, test } from 'vitest';
 import { connect } from '../../../dist/index.js';
 import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { copyPackage } from '../../support/launch/copy-package.js';
-import { installPackages } from '../../support/processes/packages.ts';
+import { npmInstall } from '../../support/processes/packages.ts';
 import { eventually, freePort } from '../../support/processes/processes.ts';
 import { Program, quorate } from '../../support/processes/program.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
@@ -152,7 +152,7 @@ async function install(): Promise<void> {
   const packed = await new Program(['npm', 'pack', '--silent'], { cwd: staged }).finish(BUILD_MS);
   expect(packed).toMatchObject({ code: 0 });
   const tarball = join(staged, packed.stdout.trim());
-  expect(await installPackages(project, ['--ignore-scripts', tarball, ...PACKAGES])).toMatchObject({
+  expect(await npmInstall(project, ['--ignore-scripts', tarball, ...PACKAGES])).toMatchObject({
     code: 0,
   });
 }

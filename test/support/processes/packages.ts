@@ -1,12 +1,14 @@
+import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
+import { cachedFolder } from '../launch/cache.ts';
 import { type CommandResult, runCommand } from './processes.ts';
 
 const NPM = ['npm', 'install', '--silent', '--no-audit', '--no-fund', '--prefer-offline'];
 const { INSTALL_CA_CERTS, NODE_EXTRA_CA_CERTS = INSTALL_CA_CERTS } = process.env;
 
 /** Options for a command that installs. `limitMs` is for a busy machine. */
-export const INSTALLING = { limitMs: 180_000, env: { NODE_EXTRA_CA_CERTS } };
+export const INSTALLING = { limitMs: 600_000, env: { NODE_EXTRA_CA_CERTS } };
 
 /** The ORMs that are no dependencies of the checkout. */
 export const ORM_PACKAGES = [
@@ -55,10 +57,34 @@ export function generatePrismaClient(
   });
 }
 
-/** Installs packages into `directory`. `args` are their names and further options of npm. */
-export function installPackages(
+/** Runs `npm install` in `directory`. `args` are the packages and further options. */
+export function npmInstall(directory: string, args: readonly string[]): Promise<CommandResult> {
+  return runCommand([...NPM, '--prefix', directory, ...args], INSTALLING);
+}
+
+/**
+ * Like `npmInstall`, but copies the result of an earlier installation with the same `args` and package.json. So they must
+ * name exact versions, and no files. `compile` builds what the packages lack, and is part of that result.
+ */
+export async function installPackages(
   directory: string,
   args: readonly string[],
+  compile?: (installation: string) => Promise<CommandResult>,
 ): Promise<CommandResult> {
-  return runCommand([...NPM, '--prefix', directory, ...args], INSTALLING);
+  const file = join(directory, 'package.json');
+  const manifest = existsSync(file) ? readFileSync(file, 'utf8') : '{}';
+  let result: CommandResult = { code: 0, output: '' };
+  try {
+    const inputs = [manifest, ...args, String(compile)];
+    const installation = await cachedFolder('packages', inputs, async (staged) => {
+      writeFileSync(join(staged, 'package.json'), manifest);
+      result = await npmInstall(staged, args);
+      if (result.code === 0 && compile !== undefined) result = await compile(staged);
+      if (result.code !== 0) throw new Error(result.output);
+    });
+    cpSync(installation, directory, { recursive: true, verbatimSymlinks: true });
+  } catch (error) {
+    if (result.code === 0) throw error;
+  }
+  return result;
 }
