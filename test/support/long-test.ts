@@ -1,8 +1,9 @@
+import process from 'node:process';
 import { test } from 'vitest';
 import { IS_BRIEF } from './seeds.ts';
 
 /**
- * Declares a slow case in a file of short tests. `npm test` skips it, and the long tier runs every file that imports this
- * one (vitest.config.ts). A search runs such a file only in the short tier, and then whole.
+ * Declares a slow case in a file of short tests. `npm test` skips it. The long tier runs every file that imports this
+ * one, but only these cases, unless the others differ there (vitest.config.ts). A search runs the whole file once.
  */
-export const longTest = test.skipIf(IS_BRIEF);
+export const longTest = process.env.TEST_TIER === 'long-cases' ? test.only : test.skipIf(IS_BRIEF);
