@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { LIMITS } from '../common/base/index.ts';
 import { connect } from './connect.ts';
@@ -31,28 +30,4 @@ test('the largest row reaches a client on a socket, after a smaller one', async 
     [half],
   );
   expect(rows.map(({ a, b }) => a.length + b.length)).toEqual([20_000, 2 * half]);
-});
-
-test('large blobs share no memory with the caller, with each other, or with later calls (M14)', async () => {
-  const node = await startNode({ temporary: true, log: () => undefined });
-  onTestFinished(() => node.close({ handover: false }));
-  const db = node.database('app');
-  await db.execute('create table t (id integer primary key, x)');
-  const INSERT = 'insert into t values (?, ?)';
-  const stored = Array.from({ length: 6 }, () => randomBytes(300_000));
-  const reused = Buffer.alloc(300_000);
-  const writes = stored.map((blob, id) => {
-    reused.set(blob);
-    return id % 2 === 0 ? db.execute(INSERT, [id, reused]) : db.batch([[INSERT, [id, reused]]]);
-  });
-  reused.fill(0);
-  await Promise.all(writes);
-
-  const read = () => db.query<{ x: Uint8Array }>('select x from t order by id');
-  const kept = await read();
-  for (const { x } of await read()) x.fill(0);
-  for (const rows of [kept, await read()]) {
-    const found = rows.map(({ x }, id) => [stored[id].equals(x), x.buffer.byteLength]);
-    expect(found).toEqual(stored.map(({ length }) => [true, length]));
-  }
 });

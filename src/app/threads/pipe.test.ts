@@ -128,20 +128,6 @@ describe.each([
     },
   );
 
-  test('released bytes keep their place among other writes, alone or not', async () => {
-    const [left, right] = pipe();
-    const chunks = [100_000, 3, 100_000, 100_000, 3].map((length, at) =>
-      new Uint8Array(length + 16).fill(at + 1, 8, -8).subarray(8, -8),
-    );
-    const sent = Buffer.concat(chunks);
-    for (const chunk of chunks) {
-      left.connection.write(chunk);
-      left.connection.release?.(chunk);
-    }
-    await until(() => right.received.length === sent.length);
-    expect(right.received.equals(sent)).toBe(true);
-  });
-
   test('data written before the end arrives', async () => {
     const [left, right] = pipe();
     left.connection.write(Uint8Array.of(1, 2, 3));

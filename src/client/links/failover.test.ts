@@ -65,30 +65,6 @@ test('a refused write goes to the leader that the refusal names', async () => {
   expect(cluster.b.statements).toEqual([INSERT]);
 });
 
-test('a write that is sent again has the blob of its call, although the caller has reused it', async () => {
-  const cluster = new FakeCluster();
-  const blob = new Uint8Array(100_000).fill(1);
-  const received: unknown[] = [];
-  for (const server of [cluster.a, cluster.b]) {
-    server.onRequest = (request, peer) => {
-      if (request.type !== 'run') return;
-      const [value] = request.statements[0].parameters.values;
-      received.push(value instanceof Uint8Array && [value.length, ...new Set(value)]);
-      if (server === cluster.b) return peer.end(request.request);
-      blob.fill(3);
-      peer.fail(request.request, { code: 'NOT_LEADER', leader: 'b:1', retryable: true });
-      cluster.lead(cluster.b);
-    };
-  }
-  const written = cluster.client.database('d').execute('insert into t values (?)', [blob]);
-  blob.fill(2);
-  await cluster.clock.until(written);
-  expect(received).toEqual([
-    [100_000, 1],
-    [100_000, 1],
-  ]);
-});
-
 test('servers that name each other as leader are asked with growing pauses', async () => {
   const cluster = new FakeCluster();
   for (const [server, other] of [

@@ -1,5 +1,4 @@
 import { QuorateError } from './errors/error.ts';
-import { isArrayBuffer } from './value-kinds.ts';
 
 /** Thrown when bytes from a peer, a client or a file are malformed. */
 export class DecodeError extends QuorateError {
@@ -335,24 +334,15 @@ export class ByteWriter {
   }
 }
 
-/**
- * From this length on, it pays to share, transfer or free a buffer instead of copying or dropping it. V8 answers every
- * 10 MB or so of dropped buffers with a full garbage collection.
- */
-export const LONG_BYTES = 64 * 1024;
-
-/** Returns the buffers of the long ones among `list`, for `postMessage` to transfer. Nothing else may use them. */
-export function longBuffersOf(list: readonly Uint8Array[]): ArrayBuffer[] {
-  const long = list.filter(({ length }) => length >= LONG_BYTES);
-  return long.map(({ buffer }) => buffer).filter((buffer) => isArrayBuffer(buffer));
-}
+/** Below this length, letting `postMessage` copy bytes to another thread is cheaper than using shared memory. */
+const SHARED_BYTES = 64 * 1024;
 
 /**
  * Returns a copy of bytes for other threads. Long copies use shared memory, which `postMessage` does not copy again.
- * Avoid this for bulk data such as the many rows of a batch: V8 does not count shared memory, so it frees it too late.
+ * Avoid this for bulk data such as batch parameters: V8 does not count shared memory, so it frees it too late.
  */
 export function copyToShare(bytes: Uint8Array): Uint8Array {
-  if (bytes.length < LONG_BYTES) return bytes.slice();
+  if (bytes.length < SHARED_BYTES) return bytes.slice();
   const copy = new Uint8Array(new SharedArrayBuffer(bytes.length));
   copyBytes(bytes, copy);
   return copy;

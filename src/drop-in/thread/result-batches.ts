@@ -1,11 +1,5 @@
 import type { OverflowHandler, RowOverflow } from '../../client/index.ts';
-import {
-  copyOfBytes,
-  isBytes,
-  LONG_BYTES,
-  longBuffersOf,
-  type Value,
-} from '../../common/base/index.ts';
+import { copyOfBytes, isBytes, type Value } from '../../common/base/index.ts';
 import type { RowBatch } from '../protocol.ts';
 
 /**
@@ -13,8 +7,6 @@ import type { RowBatch } from '../protocol.ts';
  * here, where the heap's limit ends only this thread, with an error for the caller. On the caller's, it would end the process.
  */
 export const ENCODED_BYTES_MAX = 64 * 2 ** 20;
-/** A longer batch has a large value. It is decoded here, so that a blob is copied only once, into the caller's buffer. */
-export const BATCH_BYTES_MAX = 4 * LONG_BYTES;
 
 /** Collects the rows of a query for the caller's thread, which decodes a batch much faster than V8 clones its values. */
 export class ResultBatches implements RowOverflow {
@@ -36,7 +28,6 @@ export class ResultBatches implements RowOverflow {
       return true;
     };
     handler.takesEncoded = (batch) => {
-      if (batch.length > BATCH_BYTES_MAX) return false;
       encodedBytes += batch.length;
       if (encodedBytes > ENCODED_BYTES_MAX) return false;
       // V8 would clone the whole buffer of which the batch is a view.
@@ -47,13 +38,6 @@ export class ResultBatches implements RowOverflow {
   }
 }
 
-/** Returns the buffers that go to the caller without a copy. The bridge keeps nothing of a `ResultBatches`. */
-export function transferredBuffers(batches: readonly RowBatch[]): ArrayBuffer[] {
-  const blobs = (batch: RowBatch): Uint8Array[] =>
-    isBytes(batch) ? [batch] : batch.flatMap((row) => row.filter(isBytes));
-  return longBuffersOf(batches.flatMap(blobs));
-}
-
 /**
  * Copies a row for the caller's thread. V8 clones an array that was built by `push` three times as fast as one from
  * `Object.values` or `map`, which it treats as sparse.
@@ -61,10 +45,6 @@ export function transferredBuffers(batches: readonly RowBatch[]): ArrayBuffer[] 
 export function rowToPost(row: readonly Value[]): Value[] {
   const copy: Value[] = [];
   // A blob may be a view of a larger buffer, but programs expect `blob.buffer` to be the blob.
-  for (const value of row) copy.push(isPartOfBuffer(value) ? copyOfBytes(value) : value);
+  for (const value of row) copy.push(isBytes(value) ? copyOfBytes(value) : value);
   return copy;
-}
-
-function isPartOfBuffer(value: Value): value is Uint8Array {
-  return isBytes(value) && value.length < value.buffer.byteLength;
 }

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Value } from '../../common/base/index.ts';
-import { BATCH_BYTES_MAX, ResultBatches } from './result-batches.ts';
+import { ResultBatches } from './result-batches.ts';
 import { ResultLimit } from './result-limit.ts';
 
 const MIB = 2 ** 20;
@@ -37,8 +37,7 @@ test('batches that stay encoded count too', async () => {
   const batches = new ResultBatches();
   const reading = new ResultLimit(() => 16 * MIB).run(batches, async ({ overflow, signal }) => {
     const handler = overflow.begin();
-    for (let bytes = 0; bytes < 16 * MIB; bytes += BATCH_BYTES_MAX)
-      expect(handler.takesEncoded?.(BLOB.subarray(0, BATCH_BYTES_MAX))).toBe(true);
+    expect(handler.takesEncoded?.(new Uint8Array(16 * MIB))).toBe(true);
     expect(handler(['x'], [[BLOB]], NOTHING)).toBe(true);
     signal.throwIfAborted();
   });

@@ -85,26 +85,6 @@ test('rows that cross the bridge undecoded have the values that were stored', PA
   ),
 );
 
-test('large blobs share no memory with the program or with later results', PATIENT, () =>
-  succeedsAlone(
-    'blobs',
-    `const db = new Database('blobs.db', options).exec('CREATE TABLE t (x)');
-    const stored = [70_000, 300_000, 10, 400_000, 70_000].map((length, at) => Buffer.alloc(length, at + 1));
-    const reused = Buffer.alloc(400_000);
-    for (const blob of stored) {
-      db.prepare('INSERT INTO t VALUES (?)').run(reused.subarray(0, blob.copy(reused)));
-      reused.fill(0);
-    }
-    const select = () => db.prepare('SELECT x FROM t ORDER BY rowid').pluck().all();
-    const kept = select();
-    for (const blob of select()) blob.fill(0);
-    for (const blobs of [kept, select()]) {
-      deepStrictEqual(blobs, stored);
-      for (const blob of blobs) equal(blob.buffer.byteLength, blob.length);
-    }`,
-  ),
-);
-
 test('the rows beyond the limit for undecoded batches follow in their order', PATIENT, () =>
   succeedsAlone(
     'limited',

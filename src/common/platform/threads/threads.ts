@@ -34,7 +34,7 @@ export interface Packing<Out, In> {
   /** Returns the compact form of a message; undefined = the message is cloned as it is. */
   pack?(message: Out): readonly unknown[] | undefined;
   unpack?(row: readonly unknown[]): In;
-  /** Returns the message's long buffers, whose copying would block both threads. They are transferred, and at once. */
+  /** Returns the message's buffers to transfer instead of copy. Copying long buffers would block both threads. */
   readonly gives?: (message: Out) => readonly ArrayBuffer[];
   /** Called whenever the port sends, receives or is polled (`drain`), to signal that the thread is active. */
   readonly used?: () => void;
@@ -64,10 +64,7 @@ export class ThreadPort<Out, In> implements Port<Out, In> {
     if (this.#outbox.length === 0) void RESOLVED.then(this.#flush);
     this.#outbox.push(this.#packing.pack?.(message) ?? message);
     const moved = transfer ?? this.#packing.gives?.(message);
-    if (moved === undefined || moved.length === 0) return;
-    this.#transfer.push(...moved);
-    // Several long buffers that arrive together would start a full collection on the other thread.
-    if (transfer === undefined) this.#sendOutbox();
+    if (moved !== undefined && moved.length > 0) this.#transfer.push(...moved);
   }
 
   onMessage(handler: (message: In) => void): void {

@@ -11,11 +11,6 @@ export const DATABASE_HEADER_BYTES = 100;
 export const PAGE_NUMBER_MAX = 2 ** 31 - 1;
 /** A delta larger than this share of its pages is not worth the reading of old pages on every node. */
 const SHARE_MAX = 3 / 4;
-/** From this many pages on, a sample of them is tried first. */
-const SAMPLED_FROM_PAGES = 64;
-const SAMPLE_PAGES = 8;
-/** A sample misses bytes that have moved between pages, so only one that hardly shrinks at all decides. */
-const SAMPLE_SHARE_MAX = 15 / 16;
 const CHECKSUM_BYTES = 4;
 
 /** Copies a page into `target`, which is filled with zeroes and stays so if the page does not exist. */
@@ -62,30 +57,6 @@ function load(first: number, pageNumbers: ArrayLike<number>, copy: CopyPage): vo
   for (let i = 0; i < count; i++) copy(pageNumbers[i], window.pages[first + i]);
 }
 
-/** Fills the window, and makes room in `output`. Returns the size of the new pages. */
-function loadChange(pageNumbers: ArrayLike<number>, copyOld: CopyPage, copyNew: CopyPage): number {
-  const half = pageNumbers.length * PAGE_SIZE_BYTES;
-  loadOldPages(pageNumbers, copyOld);
-  load(pageNumbers.length, pageNumbers, copyNew);
-  if (output.length < half) output = new Uint8Array(window.bytes.length / 2);
-  return half;
-}
-
-/** Whether evenly spread pages all have new bytes that do not repeat, as those of a photo or an archive do. */
-function looksIncompressible(
-  pageNumbers: ArrayLike<number>,
-  copyOld: CopyPage,
-  copyNew: CopyPage,
-): boolean {
-  const stride = pageNumbers.length / SAMPLE_PAGES;
-  const sample = Array.from(
-    { length: SAMPLE_PAGES },
-    (_, i) => pageNumbers[Math.floor((i + 0.5) * stride)],
-  );
-  const half = loadChange(sample, copyOld, copyNew);
-  return !window.writeSteps(half, new DeltaCursor(output, 0), half * SAMPLE_SHARE_MAX);
-}
-
 function checksumOfNewPages(half: number): number {
   return xxhash32OfWords(window.words, half >> 2, half >> 1);
 }
@@ -100,9 +71,10 @@ export function encodeDeltaBody(
   const count = pageNumbers.length;
   assert(count > 0, 'a delta must have at least one page');
   if (count > DELTA_PAGES_MAX) return undefined;
-  if (count >= SAMPLED_FROM_PAGES && looksIncompressible(pageNumbers, copyOld, copyNew))
-    return undefined;
-  const half = loadChange(pageNumbers, copyOld, copyNew);
+  const half = count * PAGE_SIZE_BYTES;
+  loadOldPages(pageNumbers, copyOld);
+  load(count, pageNumbers, copyNew);
+  if (output.length < half) output = new Uint8Array(window.bytes.length / 2);
   const out = new DeltaCursor(output.fill(0, 0, offset), offset);
   out.write(count);
   for (let i = 0, previous = 0; i < count; previous = pageNumbers[i++]) {

@@ -1,10 +1,4 @@
-import {
-  type ByteReader,
-  type ByteWriter,
-  copyToShare,
-  DecodeError,
-  LONG_BYTES,
-} from '../../base/index.ts';
+import { type ByteReader, type ByteWriter, DecodeError } from '../../base/index.ts';
 import { readCount } from '../message-table.ts';
 import {
   readName,
@@ -67,8 +61,5 @@ export function readStatements(reader: ByteReader): StatementBatch {
   }
   const start = reader.offset;
   skipParameters(reader, statements);
-  const encoded = reader.bytes.subarray(start);
-  // Large values reach the SQL thread in shared memory, as those of a single statement do.
-  const hasLargeValues = encoded.length >= statements * LONG_BYTES;
-  return { runs, parameters: hasLargeValues ? copyToShare(encoded) : encoded.slice() };
+  return { runs, parameters: reader.bytes.slice(start) };
 }

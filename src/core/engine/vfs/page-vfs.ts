@@ -1,6 +1,5 @@
 import {
   assert,
-  copyBytes,
   LIMITS,
   must,
   PAGE_SIZE_BYTES,
@@ -166,7 +165,7 @@ export class PageVfs {
     }
     const { memory } = file.source;
     if (count === PAGE_SIZE_BYTES) memory.copy(slot, bytes, target);
-    else copyBytes(memory.page(slot).subarray(start, start + count), bytes, target);
+    else bytes.set(memory.page(slot).subarray(start, start + count), target);
     if (pageNumber === 1) patchHeader(bytes, version.change, target, start, count);
     return SQLITE.OK;
   }

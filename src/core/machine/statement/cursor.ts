@@ -11,10 +11,10 @@ import {
 import { CLASSIFIED_LENGTH_MAX, classify, statementStart } from '../../../common/sql/index.ts';
 import {
   type ExtensionParameters,
+  readParameters,
   type StatementBatch,
   type TextRun,
   type TextWork,
-  viewParameters,
 } from '../../../common/wire/index.ts';
 import type { Connection, DoubleQuotes, PackedRows, Statement } from '../../engine/index.ts';
 import type { Described, RowFormat, RowMode, Submit } from '../messages.ts';
@@ -152,7 +152,7 @@ export class BatchCursor implements WorkCursor {
   bind(statement: Statement): void {
     this.#parameters.offset = this.#start;
     statement.clearBindings();
-    const parameters = viewParameters(this.#parameters);
+    const parameters = readParameters(this.#parameters);
     const { context } = parameters;
     statement.bindContext(this.#checksDates() ? { ...context, hasDefaultDate: true } : context);
     if (statement.checksDates()) this.#checked.add(this.sql);
@@ -169,7 +169,7 @@ export class BatchCursor implements WorkCursor {
 
   hasCounters(): boolean {
     this.#parameters.offset = this.#start;
-    return viewParameters(this.#parameters).context?.counters !== undefined;
+    return readParameters(this.#parameters).context?.counters !== undefined;
   }
 
   /** Whether the values of the current statement are checked for dates, even if they have no context. */

@@ -1,6 +1,6 @@
 import { ByteReader, type Logger, TOKENS_DATABASE } from '../../../common/base/index.ts';
 import { firstKeyword } from '../../../common/sql/index.ts';
-import { viewParameters } from '../../../common/wire/index.ts';
+import { readParameters } from '../../../common/wire/index.ts';
 import type { NodeRequest } from '../contract.ts';
 import type { Trail } from './trail.ts';
 
@@ -33,8 +33,8 @@ function tokenAct(work: NodeRequest['work']): Act {
   if (work.action !== 'batch' || work.statements.runs.length !== 2) return TOKENS_CHANGED;
   const { runs, parameters } = work.statements;
   const reader = new ByteReader(parameters);
-  viewParameters(reader);
-  const [name] = viewParameters(reader).values;
+  readParameters(reader);
+  const [name] = readParameters(reader).values;
   const message = TOKEN_MESSAGES[firstKeyword(runs[1].sql)];
   if (message === undefined || typeof name !== 'string') return TOKENS_CHANGED;
   return { message, token: name.slice(0, NAME_LENGTH_MAX) };
