@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { freePort } from '../../test/support/processes/processes.ts';
+import { exerciseQueue } from '../../test/support/queue/exercise.ts';
 import { directoryForFile } from '../../test/support/temporary-directory.ts';
 import { createClient } from '../adapters/libsql/index.ts';
 import { PrismaQuorate } from '../adapters/prisma/index.ts';
@@ -113,4 +114,18 @@ test.for([false, true])('a check of migrations finds the same (dryRun %s)', asyn
   });
   expect(plan).toEqual(await check(writer));
   expect(await writer.query('SELECT name FROM item')).toEqual([{ name: 1 }]);
+});
+
+test('a queue works with the token of its database, and a read-only token can only look at it', async () => {
+  const { reader } = await open('jobs');
+  const own = await node.cluster.tokens.add('worker', { databases: 'jobs' });
+  const place = { servers: [node.address], database: 'jobs', tls: { ca: tls.cert } };
+  await using writer = connect({ ...place, token: own });
+  await exerciseQueue(writer);
+  await writer.queue('mail').add(1);
+  const mail = reader.queue('mail');
+  await expect(mail.add(2)).rejects.toMatchObject(REFUSED);
+  await expect(mail.runDue({}, () => undefined)).rejects.toMatchObject(REFUSED);
+  expect(await mail.failed()).toEqual([]);
+  expect(await reader.queues()).toMatchObject([{ waiting: 1 }]);
 });

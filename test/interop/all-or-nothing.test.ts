@@ -146,6 +146,13 @@ describe.skipIf(missing !== undefined)(`beside PostgreSQL (${missing ?? 'install
     expect(code, stderr).toBe(0);
   });
 
+  test.for(SET_UPS)('jobs commit and roll back with a transaction of %s (ADDED)', async (orm) => {
+    if (orm === 'prisma') await generatePrismaClients();
+    const command = [process.execPath, 'queue.mjs', orm, node.address];
+    const { code, stderr } = await new Program(command, { cwd: root }).finish(240_000);
+    expect(code, stderr).toBe(0);
+  });
+
   describe('a bank on the shortest set-up', () => {
     const members = new Map<string, Awaited<ReturnType<typeof startNodeProcess>>>();
     let servers: string;

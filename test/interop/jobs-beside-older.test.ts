@@ -1,6 +1,7 @@
 // Instances and nodes of release 0.9.0 share scheduled jobs with this one. Delete this in 0.11.0.
 import { beforeAll, expect, test } from 'vitest';
 import { connect, type Database } from '../../src/index.ts';
+import { exerciseQueue } from '../support/queue/exercise.ts';
 import { directoryForFile } from '../support/temporary-directory.ts';
 import { type BuiltRelease, buildRelease, PREVIOUS_RELEASE } from './earlier-releases.ts';
 
@@ -23,6 +24,16 @@ async function run(database: Pick<Database, 'once'>, times: number, fails: boole
   });
   await expect.poll(() => runs, SOON).toBeGreaterThanOrEqual(times);
 }
+
+test('a queue works with an older leader, which also copies its jobs', async () => {
+  await using node = await older.startNode({ temporary: true, ...QUIET });
+  await using current = connect({ servers: [node.address], database: 'app' });
+  await exerciseQueue(current);
+  await current.queue('mail').add('kept');
+  await current.copyTo('copy');
+  await using copy = connect({ servers: [node.address], database: 'copy' });
+  expect(await copy.queues()).toMatchObject([{ name: 'mail', waiting: 1 }]);
+});
 
 test('an older instance does not run a cron job that waits for its first time', async () => {
   await using node = await older.startNode({ temporary: true, ...QUIET });

@@ -207,6 +207,30 @@ const SURROUNDINGS = {
     after: `while ((await db.query('SELECT due FROM report')).length === 0);
       await job.close();`,
   },
+  queues: {
+    before: `${START}await db.execute('CREATE TABLE purchase (item TEXT)');
+      const sent = [];
+      const send = async (...mail) => sent.push(mail);`,
+    after: `await worker.drain();
+      await worker.close();
+      if (sent.length !== 1) throw new Error('no mail');`,
+  },
+  'queues-write-exactly-once': {
+    before: `${START}await db.executeMultiple('CREATE TABLE account (id, balance); INSERT INTO account VALUES (1, 0)');`,
+    after: `await credits.add({ account: 1, amount: 5 });
+      await worker.drain();
+      await worker.close();
+      if ((await db.first('SELECT balance FROM account'))?.balance !== 5) throw new Error('no credit');`,
+  },
+  'queues-test-a-handler': {
+    before: START,
+    after: "if (sent.length !== 1) throw new Error('no mail');",
+  },
+  'queues-inspect-retry-and-delete-jobs': { before: START },
+  'queues-backups-copies-and-tenants': {
+    before: `${START}await db.queue('mail').add(1);`,
+    after: "if ((await db.queues()).length > 0) throw new Error('a job is left');",
+  },
   queries: { after: "if (recent.length !== 1) throw new Error('the new item is missing');" },
   'names-and-search-add-a-search-box': {
     before: `${START}await db.executeMultiple(${JSON.stringify(blocks('docs/build/names-and-search.md#add-a-search-box', 'sql').join(''))});

@@ -1,6 +1,7 @@
 import { createClient } from '../../client/index.ts';
 import { notReady, QuorateError, type Readiness } from '../../common/base/index.ts';
 import { SystemRandom, systemClock } from '../../common/platform/index.ts';
+import { openQueues } from '../../queue/index.ts';
 import { type Checked, whyUnhealthy } from '../monitoring/checked.ts';
 import type { ApplicationDatabase } from './open-options.ts';
 import { log } from './process-cluster.ts';
@@ -19,6 +20,7 @@ export function databaseDuringBuild(name: string): ApplicationDatabase & Checked
     clock: systemClock,
     random: new SystemRandom(),
     keepsAlive: false,
+    openQueues,
   });
   const readiness = async (): Promise<Readiness> => notReady(REFUSAL);
   const checkedInstance = { readiness, whyUnavailable: whyUnhealthy, logger: log };

@@ -7,24 +7,26 @@ const WAITS_FOR_FEED =
 
 /**
  * The feeds of a client that report changes "from now", and do not have their position yet. The client's next writes
- * wait for them, since a write that overtook the start would never be reported (TOLD).
+ * wait for them, since a write that overtook the start would never be reported (TOLD). They also wait while a queue
+ * creates its tables, which it could not do during their transactions.
  */
 export class FeedStarts {
   readonly #clock: Clock;
-  /** For each database, a promise that all its feeds so far have started or failed. */
-  readonly #pending = new Map<string, Promise<void>>();
+  /** For each database, a promise that all its feeds so far have started or failed, and what a timeout says about it. */
+  readonly #pending = new Map<string, { readonly all: Promise<void>; readonly why: string }>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  add(database: string, started: Promise<unknown>): void {
-    const all = Promise.allSettled([this.#pending.get(database), started]).then(() => undefined);
-    this.#pending.set(database, all);
+  add(database: string, started: Promise<unknown>, why = WAITS_FOR_FEED): void {
+    const earlier = this.#pending.get(database)?.all;
+    const all = Promise.allSettled([earlier, started]).then(() => undefined);
+    this.#pending.set(database, { all, why });
     void all.then(async () => {
       // The waiting requests must leave before a new one may skip the wait, to keep their order.
       await pause(this.#clock, 0);
-      if (this.#pending.get(database) === all) this.#pending.delete(database);
+      if (this.#pending.get(database)?.all === all) this.#pending.delete(database);
     });
   }
 
@@ -33,7 +35,7 @@ export class FeedStarts {
     const pending = this.#pending.get(database);
     if (pending === undefined) return undefined;
     return call
-      .waitFor(pending, () => WAITS_FOR_FEED)
+      .waitFor(pending.all, () => pending.why)
       .catch((error: unknown) => Promise.reject(notExecuted(asQuorateError(error), true)));
   }
 }

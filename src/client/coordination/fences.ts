@@ -6,12 +6,13 @@ import { atStatement, withUndoneNote } from '../call-errors.ts';
 import type { RowsHandler, RunRequest, RunResponse, StatementText } from '../links/link.ts';
 import { countersOf } from '../links/statement-context.ts';
 import { changesData, textsOf } from '../links/statement-effects.ts';
-import { withoutParameters } from '../rows/values.ts';
-import { isMissingInternalTable } from './internal-tables.ts';
+import { toStatement } from '../rows/values.ts';
+import { isMissingInternalTable, NEW_QUEUE_JOBS } from './internal-tables.ts';
 
 /*
  * Fences the writes that a lock's callback makes, whichever handle or ORM makes them: each commits only together with a
- * statement that fails unless the lock is still held (LOCK). The callback is known by its async context.
+ * statement that fails unless the lock is still held (LOCK). The callback is known by its async context. A queue's
+ * handler holds its job in the same way.
  */
 
 /** A database, session or connection. All handles of a client share its `deadlocks`. */
@@ -22,8 +23,8 @@ interface Handle {
 
 /** A lock whose callback has started the running code. */
 export interface Fence {
-  readonly name: string;
-  readonly token: number;
+  /** A table and a WHERE clause that find one row while the lock is held, and none afterwards. */
+  readonly held: { readonly sql: string; readonly args: readonly (string | number)[] };
   /** The handle that has taken the lock. */
   readonly handle: Handle;
   /** False once the callback has ended. A timer or a queue may keep its context for ever. */
@@ -45,26 +46,38 @@ export function runFenced<T>(fence: Fence, callback: () => Promise<T>): Promise<
 }
 
 /** Returns the locks of a handle's database whose callbacks are making the current call, outermost first. */
-export function enclosingFences({ name, context }: Handle): readonly Fence[] {
-  const isOwn = ({ handle, isRunning }: Fence): boolean =>
-    isRunning() && handle.name === name && handle.context.deadlocks === context.deadlocks;
+export function enclosingFences(handle: Handle): readonly Fence[] {
+  const isOwn = (fence: Fence): boolean =>
+    fence.isRunning() && isSameDatabase(fence.handle, handle);
   return enclosing.getStore()?.filter(isOwn) ?? NONE;
+}
+
+export function isSameDatabase(one: Handle, other: Handle): boolean {
+  return one.name === other.name && one.context.deadlocks === other.context.deadlocks;
 }
 
 /** Whether a request changes the application's data. Quorate's own writes, such as heartbeats, must go on without a lock. */
 export function needsFences(run: RunRequest): boolean {
+  const isData = (table: string): boolean => table === NEW_QUEUE_JOBS || !isInternalName(table);
   const changes = (sql: string): boolean =>
-    changesData(sql) && !isInternalName(classify(sql).target?.name ?? '');
+    changesData(sql) && isData(classify(sql).target?.name ?? '');
   return run.write && run.kind !== 'schema' && textsOf(run).some(changes);
 }
 
 /**
  * Returns a query without rows that fails unless the lock is held: `abs` overflows for the smallest integer. Unlike the
- * INSERT of `Lock.fence`, it leaves `changes()` alone. It has no parameters, so that a script can begin with it.
+ * INSERT of `Lock.fence`, it leaves `changes()` alone.
  */
-export function fenceStatement({ name, token }: Fence): StatementText {
-  const held = `select count(*) as held from __quorate_lock where name = ${quoteText(name)} and token = ${token}`;
-  return withoutParameters(`select 1 from (${held}) where abs(held - 9223372036854775807 - 1) < 0`);
+export function fenceStatement({ held }: Fence): StatementText {
+  const count = `select count(*) as held from ${held.sql}`;
+  const sql = `select 1 from (${count}) where abs(held - 9223372036854775807 - 1) < 0`;
+  return toStatement(sql, held.args);
+}
+
+/** Returns the same query without parameters, so that a script can begin with it. */
+function fenceInScript(fence: Fence): string {
+  const values = fence.held.args.map((each) => (typeof each === 'string' ? quoteText(each) : each));
+  return fenceStatement(fence).sql.replaceAll('?', () => String(values.shift()));
 }
 
 function meansNotHeld(error: unknown): boolean {
@@ -91,7 +104,7 @@ export async function sendFenced(
   const isRefused = !isDedicated && readsMissingCounters(run.statements[0]);
   if (fences.length === 0 || !needsFences(run) || isRefused) return await send(run);
   try {
-    const end = await send(withStatementsBefore(run, fences.map(fenceStatement)));
+    const end = await send(behindFences(run, fences));
     return { ...end, results: end.results.slice(fences.length) };
   } catch (error) {
     if (!(error instanceof QuorateError) || error.statementIndex === undefined) throw error;
@@ -112,16 +125,20 @@ function readsMissingCounters({ sql, parameters }: StatementText): boolean {
   return classify(sql).readsCounters() && countersOf(parameters) === undefined;
 }
 
-function withStatementsBefore(run: RunRequest, before: readonly StatementText[]): RunRequest {
+function behindFences(run: RunRequest, fences: readonly Fence[]): RunRequest {
   const { rows: ownRows, statements } = run;
   const rows = (): RowsHandler => {
     const take = must(ownRows)();
     return (index, columns, values, taken) =>
-      index < before.length ? taken() : take(index - before.length, columns, values, taken);
+      index < fences.length ? taken() : take(index - fences.length, columns, values, taken);
   };
   const shifted = { ...run, rows: ownRows && rows };
   if (run.kind !== 'script')
-    return { ...shifted, kind: 'batch', statements: [...before, ...statements] };
-  const sql = [...before, ...statements].map((each) => each.sql).join(';\n');
+    return {
+      ...shifted,
+      kind: 'batch',
+      statements: [...fences.map(fenceStatement), ...statements],
+    };
+  const sql = [...fences.map(fenceInScript), statements[0].sql].join(';\n');
   return { ...shifted, statements: [{ ...statements[0], sql }] };
 }

@@ -10,7 +10,13 @@ import { connectToFreshNode } from '../backup/backup-source.ts';
 import { type BackupSource, notFound, receiveBackup } from '../backup/receive-backup.ts';
 import type { Call } from '../call.ts';
 import { closedError, hasCode, invalidArgument, notExecuted } from '../call-errors.ts';
-import type { ClientContext, DeclaredCode, FileLocation, Template } from '../client-context.ts';
+import type {
+  ClientContext,
+  DeclaredCode,
+  FileLocation,
+  Queues,
+  Template,
+} from '../client-context.ts';
 import { graceOf, waitWhile } from '../closing.ts';
 import { FeedReads } from '../coordination/feed-reads.ts';
 import { ScheduledJob } from '../coordination/job.ts';
@@ -50,6 +56,8 @@ import type {
   LocalReader,
   Lock,
   LockOptions,
+  Queue,
+  QueueStatus,
   Row,
   RowChange,
   RowChangesOptions,
@@ -82,6 +90,7 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   readonly #feedReads = new FeedReads(this);
   readonly #changes = new TableChanges(this, this.#feedReads);
   readonly #onClose: () => void;
+  #queues: Queues | undefined;
   /** Set once the grace period of `close` is over. */
   #cancelled: Promise<void> | undefined;
   #writesInSteps = 0;
@@ -167,6 +176,22 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   once(name: string, options: JobOptions, run: (lock: Lock, time: Date) => Promise<void>): Job {
     if (this.closed) throw closedError('database');
     return new ScheduledJob(this, name, options, run);
+  }
+
+  queue<T>(name: string): Queue<T> {
+    return this.#openQueues().open(name);
+  }
+
+  async queues(options?: CallOptions): Promise<QueueStatus[]> {
+    return await this.#openQueues().list(options);
+  }
+
+  #openQueues(): Queues {
+    if (this.closed) throw closedError('database');
+    this.#queues ??= this.context.openQueues?.(this);
+    if (this.#queues === undefined)
+      throw invalidArgument('this client does not support job queues');
+    return this.#queues;
   }
 
   changes(options?: ChangesOptions): AsyncIterableIterator<Change>;
@@ -342,6 +367,8 @@ export class DatabaseHandle extends TransactionalHandle implements Database {
   override async close(options?: CloseOptions): Promise<void> {
     const graceMs = graceOf(options);
     if (this.closed) return this.#cancelled;
+    // Workers hold locks, which must outlast their jobs.
+    if (this.#queues !== undefined) await this.#queues.close(graceMs);
     await this.locks.close();
     await this.schema?.close();
     if (this.schema !== undefined) this.declaration.returnToTemplate();

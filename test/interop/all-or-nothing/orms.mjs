@@ -1,6 +1,6 @@
 // Each ORM on an engine of engines.mjs: on PostgreSQL if that has a `url`, and otherwise with the manual's set-up.
 // `transaction` gives its callback the same calls with each ORM, and `alone` has them without a transaction.
-// `build` makes the object that `save` takes.
+// `build` makes the object that `save` takes, and `tx` is the ORM's own object.
 import pg from 'pg';
 
 const NOW = 'select current_timestamp as now';
@@ -15,6 +15,7 @@ export const ORMS = {
     const note = table('note', { id: serial().primaryKey(), text: text(), account: integer() });
     const db = drizzle(url ?? config);
     const callsOn = (tx) => ({
+      tx,
       add: (id, amount) =>
         tx
           .update(account)
@@ -35,6 +36,7 @@ export const ORMS = {
     const { quorateClient } = await import('quorate/knex');
     const db = knex(url ? { client: 'pg', connection: url } : { client: quorateClient(config) });
     const callsOn = (tx) => ({
+      tx,
       add: (id, amount) => tx('account').where({ id }).increment('balance', amount),
       remove: (id) => tx('account').where({ id }).delete(),
       save: (body) => tx('note').insert(body).returning('id'),
@@ -54,6 +56,7 @@ export const ORMS = {
       : new QuorateDialect({ ...config, transaction: { mode } });
     const db = new Kysely({ dialect });
     const callsOn = (tx) => ({
+      tx,
       add: (id, amount) =>
         tx
           .updateTable('account')
@@ -116,6 +119,7 @@ export const ORMS = {
       ? new PrismaClient({ ...options, adapter: new PrismaPg({ connectionString: url }) })
       : prismaClient(PrismaClient, { ...config, transaction: { mode } }, options);
     const callsOn = (tx) => ({
+      tx,
       add: (id, increment) =>
         tx.account.update({ where: { id }, data: { balance: { increment } } }),
       remove: (id) => tx.account.delete({ where: { id } }),
@@ -137,6 +141,7 @@ export const ORMS = {
     const Account = db.define('account', { balance: DataTypes.INTEGER });
     const Note = db.define('note', { text: DataTypes.TEXT, account: DataTypes.INTEGER });
     const callsOn = (options) => ({
+      tx: options.transaction ?? db,
       add: (id, by) => Account.increment('balance', { by, where: { id }, ...options }),
       remove: (id) => Account.build({ id }, { isNewRecord: false }).destroy(options),
       save: (note) => note.save(options),
@@ -214,6 +219,7 @@ export const ORMS = {
         });
     await db.initialize();
     const callsOn = (manager) => ({
+      tx: manager,
       add: (id, amount) => manager.increment('account', { id }, 'balance', amount),
       remove: (id) => manager.remove('account', { id }),
       save: (body) => manager.save('note', body),

@@ -14,6 +14,7 @@ import {
 import type { Database } from '../../../src/client/public.ts';
 import { LIMITS, must, type NodeId, pause } from '../../../src/common/base/index.ts';
 import { openSchema } from '../../../src/migrations/index.ts';
+import { openQueues } from '../../../src/queue/index.ts';
 import { Cluster } from '../../support/node/cluster.ts';
 
 export const LEADER = 1n;
@@ -76,6 +77,7 @@ export class World {
       random,
       servers: [this.addressOf(LEADER)],
       usesRelays: true,
+      openQueues,
       openSchema: (database, options) =>
         openSchema(database, options, { id: 'application', kind: 'client' }, { clock, random }),
       backupDestination: (name) => async () => ({

@@ -83,16 +83,19 @@ export type KnownErrorCode =
   | 'KEY_REUSED'
   // The [lock](docs/build/locks.md) is no longer held, because the process stalled or the
   // lock's callback has already returned. Leave the work to the next holder, and await every call inside the callback.
+  // The handler of a [queue's job](docs/build/queues.md#write-exactly-once) gets it once its worker no longer holds the job.
   | 'LOCK_LOST'
   // A table named in [`db.changes`, `db.live`](docs/build/live-queries.md#change-notifications) or a restore does not
   // exist. For `db.changes` and `db.live`, this is a warning instead of an error in two cases: you did not pass `rows`,
-  // or the table is renamed while you are subscribed.
+  // or the table is renamed while you are subscribed. Also thrown for a transaction that has begun before the
+  // [tables of queues](docs/build/queues.md#add-jobs) were created: run it again.
   | 'NO_SUCH_TABLE'
   // [Change data capture](docs/build/change-feeds.md) cannot resume: the changes that follow
   // `after` are no longer kept, or their table was dropped or replaced. Clear the data that you derive from them, and
   // start again with `after: 0`.
   | 'CHANGES_LOST'
-  // A warning that a [scheduled job](docs/build/jobs.md) threw an error. Pass `onError` to
+  // A warning that a [scheduled job](docs/build/jobs.md) or a [queue's job](docs/build/queues.md) threw an error, or that
+  // a queue's worker cannot use the database. Pass `onError` to
   // handle such errors yourself.
   | 'JOB_FAILED'
   // The SQL contains no statement, or more than one. To run several statements, use `executeMultiple` or `batch`.

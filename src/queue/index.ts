@@ -1,0 +1,2 @@
+export { openQueues } from './queues.ts';
+export { queueStatementFor } from './transactions.ts';
