@@ -11,6 +11,7 @@ import { drawProfile, isFaultless, type Profile, type ProfileName } from './prof
 import { NO_REDUCTION, type Reduction, reduceProfile } from './profile/reduction.ts';
 import { drawRelayPlan } from './profile/relay-plan.ts';
 import { drawReplicaPlan } from './profile/replica-plan.ts';
+import { drawStatisticsPlan } from './profile/statistics-plan.ts';
 import { runTrial } from './signals/run-trial.ts';
 import { SwarmRun } from './swarm/swarm-run.ts';
 import { Client, type History, type Lie, lying, observed, PlainClient } from './workloads/index.ts';
@@ -82,6 +83,8 @@ export interface RunReport {
   readonly replicas: ReplicaCounts;
   /** Number of connections that nodes have opened as relays. */
   readonly relayed: number;
+  /** How often a leader has written automatic statistics. */
+  readonly statisticsWrites: number;
   /** Only in the profile `defects`. */
   readonly strikes?: readonly Strike[] | undefined;
   /** Equal for equal seeds. */
@@ -123,7 +126,8 @@ export function planSeed(
   const replicas = drawReplicaPlan(seed, streamOf(seed, 'replicas'));
   const relays = drawRelayPlan(seed, streamOf(seed, 'relay plan'));
   const isLikeProduction = drawsProduction(seed, streamOf(seed, 'production'));
-  const profile = { ...drawn, replicas, relays, isLikeProduction, ...options.profile };
+  const statistics = drawStatisticsPlan(seed, streamOf(seed, 'statistics'));
+  const profile = { ...drawn, replicas, relays, isLikeProduction, statistics, ...options.profile };
   const { faultWeights, faultEveryMs } = profile;
   const random = streamOf(seed, 'faults');
   return { profile, faults: planFaults(random, faultWeights, faultEveryMs, hours * HOUR_MS) };
@@ -174,7 +178,7 @@ class Run {
 
   async run(): Promise<RunReport> {
     const { scheduler, profile } = this.#world;
-    setThresholds(profile.swarm?.thresholds);
+    setThresholds({ ...profile.swarm?.thresholds, ...profile.statistics });
     try {
       return await this.#run();
     } catch (error) {
@@ -369,6 +373,7 @@ class Run {
       crossed: crossedThresholds(),
       replicas: this.#world.replicas.counts,
       relayed: this.#world.relayFaults.connections,
+      statisticsWrites: this.#world.statistics.writes,
       strikes: this.#defects?.strikes,
       traceHash: trace.toString(),
     };

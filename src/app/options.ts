@@ -98,6 +98,11 @@ export interface NodeOptions {
    */
   readonly raftLogFormat?: 1 | 2 | undefined;
   /**
+   * Whether the leader keeps the query planner's statistics up to date (docs/operate/slow-queries.md). Set it to `false`
+   * if you write `sqlite_stat1` yourself. One member with `false` turns it off for the cluster. Default `true`.
+   */
+  readonly autoAnalyze?: boolean | undefined;
+  /**
    * `false` runs the whole node on the caller's thread. Then a statement may take at most half an election timeout
    * (STATEMENT_TOO_LONG), and other work of the process on that thread delays consensus. Default `true`.
    */
@@ -182,6 +187,7 @@ export interface ReplicaOptions
     | 'weight'
     | 'failureDomain'
     | 'raftLogFormat'
+    | 'autoAnalyze'
   > {
   /**
    * The node copies all data of the cluster in `join` at each start, and answers reads from it. It is no member, so it

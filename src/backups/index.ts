@@ -1,3 +1,4 @@
+export { replaceStatistics } from '../core/machine/index.ts';
 export { checkFiles } from './files/check-files.ts';
 export { EmptyFileError } from './files/database-file.ts';
 export { fileKind } from './files/file-kind.ts';

@@ -88,6 +88,7 @@ function statementsOf(work: NodeRequest['work']): readonly StatementText[] {
     case 'statement':
     case 'script':
       return [{ sql: work.sql, parameters: work.parameters }];
+    case 'analyze':
     case 'changes':
     case 'draft':
     case 'replay':

@@ -14,6 +14,7 @@ function report(seed: number, simulatedMs: number, faults: number, acknowledged:
     undecided: 1,
     replicas: { starts: 0, leasedReads: 0 },
     relayed: 0,
+    statisticsWrites: 0,
     crossed: seed === 1 ? [] : (['drafts'] as const),
     traceHash: 'h',
   };

@@ -79,10 +79,19 @@ export class Campaign {
       `${undecided} histories without a verdict: the search for an order took too long`,
       ...this.#replicas(),
       ...this.#relays(),
+      ...this.#statistics(),
       'seeds that crossed each threshold:',
       ...THRESHOLD_NAMES.map(
         (name) => `  ${name} ${reports.filter(({ crossed }) => crossed.includes(name)).length}`,
       ),
+    ];
+  }
+
+  #statistics(): string[] {
+    const counts = this.#reports.map((each) => each.statisticsWrites).filter((count) => count > 0);
+    if (counts.length === 0) return [];
+    return [
+      `${counts.length} seeds wrote automatic statistics, in transactions: ${spread(counts)}`,
     ];
   }
 

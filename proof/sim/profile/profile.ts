@@ -6,6 +6,7 @@ import { NO_SLOW_STATEMENTS, type SlowStatements } from '../twins/statement-time
 import { drawWeights, FAULT_KINDS, type FaultKind, type FaultWeights } from './fault-plan.ts';
 import type { RelayPlan } from './relay-plan.ts';
 import type { ReplicaPlan } from './replica-plan.ts';
+import type { StatisticsPlan } from './statistics-plan.ts';
 import { drawSwarm, type Swarm } from './swarm.ts';
 import { drawDrain, drawTrial, type Pick, type Trial } from './trial.ts';
 
@@ -82,6 +83,8 @@ export interface Profile {
    * Clients then also store large values.
    */
   readonly isLikeProduction?: boolean | undefined;
+  /** The thresholds of automatic statistics that differ from the usual ones; undefined = the nodes turn them off. */
+  readonly statistics?: StatisticsPlan | undefined;
 }
 
 /** Whether the run has no faults of hosts or links, so that no client is ever cut off. */

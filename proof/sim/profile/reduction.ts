@@ -17,6 +17,7 @@ const PARTS = {
   neighbours: () => ({ secondCluster: false }),
   replicas: () => ({ replicas: undefined }),
   relays: () => ({ relays: undefined }),
+  statistics: () => ({ statistics: undefined }),
   production: ({ isLikeProduction }) => (isLikeProduction ? { isLikeProduction: false } : {}),
   loss: ({ network }) => ({ network: { ...network, lossRate: 0 } }),
   repeats: ({ network }) => ({ network: { ...network, replayRate: 0 } }),

@@ -1,4 +1,10 @@
-import { type Random, randomBelow, type ThresholdName } from '../../../src/common/base/index.ts';
+import {
+  type Random,
+  randomBelow,
+  THRESHOLDS,
+  type ThresholdName,
+} from '../../../src/common/base/index.ts';
+import type { StatisticsThreshold } from './statistics-plan.ts';
 import type { Pick } from './trial.ts';
 
 /** What a seed of the profile `swarm` may use. Each is on in about half of the seeds, whatever the others are. */
@@ -19,8 +25,10 @@ export const FEATURES = [
 ] as const;
 export type Feature = (typeof FEATURES)[number];
 
+type SwarmThreshold = Exclude<ThresholdName, StatisticsThreshold>;
+
 /** The values from which a seed draws, for each threshold that it makes tiny. */
-const TINY: Readonly<Record<ThresholdName, readonly number[]>> = {
+const TINY: Readonly<Record<SwarmThreshold, readonly number[]>> = {
   firstSliceMs: [0.01, 0.03, 0.2],
   sliceMinMs: [0.01, 0.1],
   sliceMaxMs: [0.05, 0.3],
@@ -41,7 +49,8 @@ const TINY: Readonly<Record<ThresholdName, readonly number[]>> = {
   exploredPages: [1, 2],
 };
 
-export const THRESHOLD_NAMES = Object.keys(TINY) as readonly ThresholdName[];
+const SWARM_THRESHOLDS = Object.keys(TINY) as readonly SwarmThreshold[];
+export const THRESHOLD_NAMES = Object.keys(THRESHOLDS) as readonly ThresholdName[];
 
 /** The workloads of other profiles that a seed may run too, each with the feature that it needs. */
 const WORKLOADS: Readonly<Record<string, Feature | undefined>> = {
@@ -87,7 +96,7 @@ export function drawSwarm(random: Random, pick: Pick): Swarm {
     })
     .map(([name]) => name);
   const tinyShare = pick(0.5, 0.9);
-  const thresholds = THRESHOLD_NAMES.filter(() => random.float() < tinyShare).map(
+  const thresholds = SWARM_THRESHOLDS.filter(() => random.float() < tinyShare).map(
     (name) => [name, TINY[name][randomBelow(random, TINY[name].length)]] as const,
   );
   return { features, workloads, thresholds: Object.fromEntries(thresholds) };

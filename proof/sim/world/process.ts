@@ -95,6 +95,8 @@ export interface Environment {
   readonly diskView: (id: NodeId) => DiskView | undefined;
   /** See `Profile.isLikeProduction`. */
   readonly isLikeProduction: boolean;
+  /** Counts the writes of automatic statistics; undefined = they are turned off. */
+  readonly statistics: { writes: number } | undefined;
   readonly electionTimeoutMs: (id: NodeId) => number;
   readonly heartbeatMs: number;
   readonly snapshotEntries: number;
@@ -505,6 +507,7 @@ export class SimulatedProcess {
       formats,
       readPlace: files.pageReader(),
       isDamaged: () => this.damaged,
+      statistics: this.#environment.statistics,
       guard: (check) => this.#guard(check),
     });
     const found = await code.FoundDirectory.read(disk, port, recorder.work);
@@ -531,6 +534,7 @@ export class SimulatedProcess {
         heartbeatMs: this.#environment.heartbeatMs,
         start,
         raftLogFormat: this.#environment.isReticent(this.id) ? 1 : format,
+        autoAnalyze: this.#environment.statistics !== undefined,
         hasPeers: this.hasPeers,
         replicaOf: this.replica?.of,
         snapshot: {

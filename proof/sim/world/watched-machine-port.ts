@@ -17,6 +17,7 @@ interface Watcher {
   readonly invariants: Invariants;
   readonly formats: LogFormats;
   readonly readPlace: ReadStoredPage;
+  readonly statistics: { writes: number } | undefined;
   isDamaged(): boolean;
   /** Runs a check, and ends the run if it throws. */
   guard(check: () => void): void;
@@ -25,7 +26,7 @@ interface Watcher {
 /** Returns a node's port to its machine, and checks what is applied. */
 export function watchedMachinePort(
   port: Port<ToMachine, FromMachine>,
-  { id, invariants, formats, readPlace, isDamaged, guard }: Watcher,
+  { id, invariants, formats, readPlace, statistics, isDamaged, guard }: Watcher,
 ): Port<ToMachine, FromMachine> {
   /** Entries that were created and not published, in order. */
   const seals = new Map<string, Uint8Array[]>();
@@ -38,8 +39,12 @@ export function watchedMachinePort(
   >();
   /** Content of the page file at this start. */
   let start: { readonly index: LogIndex; readonly placed: readonly PlacedDatabase[] } | undefined;
+  /** The request that stores automatic statistics, while it runs. */
+  let storing: number | undefined;
   return {
     post: (message, transfer) => {
+      if (message.kind === 'submit' && message.work.action === 'store-statistics')
+        storing = message.request;
       if (message.kind === 'restore-begin' && message.placed !== undefined) {
         start = { index: message.index, placed: message.placed };
       } else if (message.kind === 'restore-begin') start = undefined;
@@ -72,6 +77,11 @@ export function watchedMachinePort(
     },
     onMessage: (handler) =>
       port.onMessage((message) => {
+        if (message.kind === 'answer' && message.request === storing && statistics !== undefined) {
+          storing = undefined;
+          const { observed } = message;
+          if (observed.kind === 'speculative' && observed.wrote) statistics.writes++;
+        }
         if (message.kind === 'seal') {
           const entries = seals.get(key(message));
           if (entries === undefined) seals.set(key(message), [message.command]);

@@ -86,6 +86,7 @@ export class World {
   readonly scheduler = new Scheduler();
   readonly invariants = new Invariants();
   readonly trace = new TraceHash();
+  readonly statistics = { writes: 0 };
   /** Random numbers for the code that drives the world. */
   readonly random: SeededRandom;
   readonly #seed: number;
@@ -173,6 +174,7 @@ export class World {
         return isLikeProduction || draw % 4 === 0 ? platform.encryptedDisk?.(draw) : undefined;
       },
       isLikeProduction,
+      statistics: profile.statistics && this.statistics,
       electionTimeoutMs: (id: NodeId) =>
         profile.electionTimeoutMs * (isPatient(id) ? profile.patience : 1),
       heartbeatMs: profile.heartbeatMs,

@@ -1,6 +1,7 @@
 import {
   classify,
   foldCase,
+  IS_AUTOMATIC_STATISTICS,
   isAt,
   ROWID_NAMES,
   type Word,
@@ -10,11 +11,13 @@ import { canShadow, withShadowedTables } from './shadowed-tables.ts';
 
 /** Also true of NULL, which is the name of a table during its CREATE TABLE … AS. */
 const NOT_INTERNAL = "GLOB '__quorate_*' IS NOT 1";
+const OWN_OBJECT = `name ${NOT_INTERNAL} AND tbl_name ${NOT_INTERNAL} AND NOT ${IS_AUTOMATIC_STATISTICS}`;
+const AUTOMATIC_TABLE = `SELECT 'main', name FROM main.sqlite_schema WHERE ${IS_AUTOMATIC_STATISTICS}`;
 /** The tables that list a schema, and the condition for the application's own rows. */
 const CATALOGS: ReadonlyMap<string, string> = new Map([
-  ['sqlite_master', `name ${NOT_INTERNAL} AND tbl_name ${NOT_INTERNAL}`],
-  ['sqlite_schema', `name ${NOT_INTERNAL} AND tbl_name ${NOT_INTERNAL}`],
-  ['pragma_table_list', `name ${NOT_INTERNAL}`],
+  ['sqlite_master', OWN_OBJECT],
+  ['sqlite_schema', OWN_OBJECT],
+  ['pragma_table_list', `name ${NOT_INTERNAL} AND (schema, name) NOT IN (${AUTOMATIC_TABLE})`],
 ]);
 /** Spares all other statements the tokenizer. */
 const MAY_LIST = /sqlite_master|sqlite_schema|table_list/i;

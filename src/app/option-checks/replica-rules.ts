@@ -13,6 +13,7 @@ const OF_MEMBERS = {
   weight: ['--weight'],
   failureDomain: ['--failure-domain'],
   raftLogFormat: ['--raft-log-format'],
+  autoAnalyze: ['--auto-analyze'],
 } as const satisfies Partial<Record<keyof StartOptions, readonly string[]>>;
 
 export const MEMBER_OPTIONS: readonly string[] = Object.keys(OF_MEMBERS);

@@ -1,4 +1,5 @@
 import { logIndex, onAbort, QuorateError, refuseUnknownOptions } from '../../common/base/index.ts';
+import { sameName } from '../../common/sql/index.ts';
 import { hasCode, invalidArgument } from '../call-errors.ts';
 import { isRow, rowsAs } from '../rows/results.ts';
 import { copyOfArgs } from '../rows/values.ts';
@@ -32,6 +33,11 @@ import {
 const CHANGED_TABLES = `
   select quorate_changes(:after, (select json_group_array(json_array(tbl_name, rootpage)) from sqlite_schema where rootpage > 0)) as answer`;
 const CHANGES_OPTIONS = ['tables', 'rows', 'after', 'signal'];
+
+interface ChangedTables extends Change {
+  /** True if `sqlite_schema` has got a row for the table of statistics, which concerns only those who read that catalog. */
+  readonly addsStatistics?: boolean;
+}
 
 interface LiveOptions<R> extends CallOptions, Pick<ChangesOptions, 'tables'> {
   /** For an adapter, which needs the columns too: returns what is yielded in place of a result's rows. */
@@ -99,6 +105,8 @@ export class TableChanges {
   ): AsyncGenerator<Change, void, undefined> {
     let after = await began;
     let affectedBy: AffectedBy | undefined;
+    const mayReadCatalog =
+      wanted?.some((name) => sameName(withoutSchema(name), SCHEMA)) ?? ifUnknown === 'report all';
     for (let index = after; ; index = await this.#reads.changeAfter(index, signal)) {
       const change = await this.#changesAfter(after, index, signal);
       index = Math.max(index, change.index);
@@ -107,7 +115,9 @@ export class TableChanges {
         const reportsAll = names.unknown.length > 0 && ifUnknown === 'report all';
         affectedBy = reportsAll ? (changed) => changed : names.affectedBy;
       }
-      const tables = affectedBy(change.tables);
+      const affected = affectedBy(change.tables);
+      const hasCatalogGrown = mayReadCatalog && change.addsStatistics === true;
+      const tables = hasCatalogGrown ? [...new Set([...affected, SCHEMA])] : affected;
       after = Math.max(after, change.index);
       if (tables.length > 0) yield { index: change.index, tables };
     }
@@ -155,13 +165,13 @@ export class TableChanges {
   }
 
   /** Returns the tables that have changed after the log index `after`, in a state at least as new as `index`. */
-  async #changesAfter(after: number, index: number, signal: AbortSignal): Promise<Change> {
+  async #changesAfter(after: number, index: number, signal: AbortSignal): Promise<ChangedTables> {
     const query = { sql: CHANGED_TABLES, values: { after }, index };
     for (;;) {
       const [{ answer }] = (await this.#reads.shared(query, signal)).rows;
       // `quorate_changes` returns NULL if the node applied another change during the query. Ask again then.
       if (typeof answer !== 'string') continue;
-      const change = JSON.parse(answer) as Change;
+      const change = JSON.parse(answer) as ChangedTables;
       // A database that does not exist has the index 0, and no record of the tables that it had.
       const mayBeDeleted = change.index === 0 && after > 0 && index > after;
       return mayBeDeleted ? { index: logIndex(index), tables: [SCHEMA] } : change;

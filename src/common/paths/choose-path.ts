@@ -1,6 +1,6 @@
 import { isBytes, type Value } from '../base/index.ts';
 import { type Classification, classify, describesTables } from '../sql/index.ts';
-import type { ExtensionParameters } from '../wire/index.ts';
+import type { ExtensionParameters, StatisticsWork } from '../wire/index.ts';
 import { placementOf } from './placement.ts';
 
 const SHORT = { sqlLength: 4 * 1024, valueLength: 16 * 1024 } as const;
@@ -40,7 +40,8 @@ export type PathWork =
     }
   | { readonly action: 'describe'; readonly sql: string }
   | { readonly action: 'batch'; readonly mode: 'write' | 'read' | 'deferred' }
-  | { readonly action: 'schema' | 'dry-run' | 'restore' | 'draft' | 'replay' | 'ticket' };
+  | { readonly action: 'schema' | 'dry-run' | 'restore' | 'draft' | 'replay' | 'ticket' }
+  | StatisticsWork;
 
 /**
  * Where the request's session stands.
@@ -61,8 +62,10 @@ export function choosePath(work: PathWork, situation: Situation, offered?: FastP
     case 'schema':
       return 'migration';
     case 'draft':
+    case 'analyze':
       return 'reader';
     case 'ticket':
+    case 'store-statistics':
       return 'writer';
     case 'replay':
       return 'batch';

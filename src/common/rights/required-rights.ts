@@ -1,5 +1,5 @@
 import type { SchemaRequest } from '../migration-rules/index.ts';
-import type { DecodedRequest, NodeRequest, ReceivedRequest } from '../wire/index.ts';
+import type { DecodedRequest, ReceivedRequest, ReceivedRun } from '../wire/index.ts';
 import type { Right } from './rights.ts';
 
 type Table<Type extends string> = Readonly<Record<Type, Right>>;
@@ -78,7 +78,7 @@ export const REQUIRED_RIGHTS = {
     borrow: 'administer',
     changes: 'administer',
     restore: 'administer',
-  } satisfies Table<NodeRequest['work']['action'] | 'borrow'>,
+  } satisfies Table<ReceivedRun['work']['action'] | 'borrow'>,
 
   /** The operations of a Run of the kind `schema`. Migrations wait for an instance that has announced itself. */
   schema: {

@@ -27,6 +27,7 @@ export type { Pragma, StatementKind, TransactionControl } from './statement-head
 export * from './statement-reader.ts';
 export * from './statement-shape.ts';
 export * from './statements.ts';
+export * from './statistics-table.ts';
 export * from './table-references.ts';
 export * from './template.ts';
 export * from './text-key-calls.ts';

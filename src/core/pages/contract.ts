@@ -12,7 +12,10 @@ export interface Version {
   readonly pages: number;
   /** Counter that grows with each commit, applied entry, revert or restore. SQLite sees it modulo 2^32. */
   readonly change: number;
-  /** Schema number in page 1, which SQLite changes with the schema; 0 = there are no pages. */
+  /**
+   * Changes whenever connections must load the schema again: with SQLite's cookie, and with new statistics (M41). 0 =
+   * there are no pages.
+   */
   readonly schema: number;
   /** Log index at which this version was committed. An uncommitted version has the index of the one it builds on. */
   readonly index: number;

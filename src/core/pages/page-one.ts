@@ -29,14 +29,33 @@ export function headerFreePages(pageOne: Uint8Array): number {
   return header(pageOne, 36);
 }
 
-/** Returns the schema number from page 1 (offset 40). */
+/**
+ * The mark of the statistics is kept in the header's "suggested cache size", which SQLite preserves and need not honour.
+ * It cycles through sizes of 2 to 6 MiB, so that a backup is an ordinary file for any program that does honour it.
+ */
+const STATISTICS_MARK = { at: 48, first: 500, count: 1_000 };
+
+/** Returns `Version.schema` from page 1: the schema cookie (offset 40), and above its 32 bits the mark of the statistics. */
 export function headerSchema(pageOne: Uint8Array): number {
-  return header(pageOne, 40);
+  return header(pageOne, 40) + (header(pageOne, STATISTICS_MARK.at) & 0xffff) * 2 ** 32;
 }
 
-/** Sets the schema number in page 1, modulo 2^32. */
+/** Returns the part of a `Version.schema` that changes with the definitions, and not with automatic statistics. */
+export function schemaCookie(schema: number): number {
+  return schema >>> 0;
+}
+
+/** Sets the schema cookie in page 1, modulo 2^32. */
 export function setHeaderSchema(pageOne: Uint8Array, schema: number): void {
   new DataView(pageOne.buffer, pageOne.byteOffset).setUint32(40, schema);
+}
+
+/** Gives page 1 the next mark of the statistics, and the cookie of `schema`, which creating their table has raised (M41). */
+export function markNewStatistics(pageOne: Uint8Array, schema: number): void {
+  const { at, first, count } = STATISTICS_MARK;
+  const next = first + ((header(pageOne, at) + 1 + count - first) % count);
+  new DataView(pageOne.buffer, pageOne.byteOffset).setUint32(at, next);
+  setHeaderSchema(pageOne, schema);
 }
 
 /** Returns the text encoding from page 1 (offset 56): 1 = UTF-8; 2, 3 = UTF-16, which this SQLite cannot open. */

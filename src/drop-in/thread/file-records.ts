@@ -3,6 +3,7 @@ import { hasUnversionedMarkers } from '../../adapters/index.ts';
 import { type Database, isTransient } from '../../client/index.ts';
 import { codeOf, ignore, must, QuorateError } from '../../common/base/index.ts';
 import { placeholderOf } from '../../common/platform/index.ts';
+import { IS_AUTOMATIC_STATISTICS } from '../../common/sql/index.ts';
 import { withoutLinks } from '../file-selection.ts';
 import { DeletionRecord } from '../guards/index.ts';
 import type { ReplicatedFile } from '../protocol.ts';
@@ -25,7 +26,8 @@ const FIND = `SELECT name, relative_path AS path, real_path AS realPath,
   WHERE name = ?1 OR relative_path = ?2 OR real_path = ?3 ORDER BY real_path = ?3 DESC, relative_path = ?2 DESC`;
 const ADD = 'INSERT OR IGNORE INTO file_v1 VALUES (?1, ?2, ?3)';
 const REPLACE = 'INSERT OR REPLACE INTO file_v1 VALUES (?1, ?2, ?3)';
-const HAS_OBJECTS = "SELECT 1 FROM sqlite_schema WHERE tbl_name NOT GLOB '__quorate_*' LIMIT 1";
+const HAS_OBJECTS = `SELECT 1 FROM sqlite_schema
+  WHERE tbl_name NOT GLOB '__quorate_*' AND NOT ${IS_AUTOMATIC_STATISTICS} LIMIT 1`;
 const LATEST = { consistency: 'linearizable' } as const;
 /** How long a file whose database is known waits for the records, in ms. */
 const OPTIONAL_MS = 2_000;

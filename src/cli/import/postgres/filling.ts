@@ -1,3 +1,4 @@
+import { replaceStatistics } from '../../../backups/index.ts';
 import { NOW_MS, quoteIdentifier, ROW_LOG, sameName } from '../../../common/sql/index.ts';
 import type { RestoreProgress } from '../../backups/restore-progress.ts';
 import { fromClause } from './catalog.ts';
@@ -17,8 +18,6 @@ const RESTART_LOG = `
   insert into ${ROW_LOG} (number, offset, name, columns)
     select max(ifnull(max(number), 0) + 1, ${NOW_MS} * 1000), 0, '', '[]' from ${ROW_LOG};
   delete from ${ROW_LOG} where number < last_insert_rowid()`;
-/** The number of rows of each index that ANALYZE looks at, as SQLite recommends. */
-const ANALYSIS_ROWS = 1000;
 /** SQLite's page cache, for keys in random order. A sort takes as much again. */
 const CACHE_KIB = 64 * 1024;
 
@@ -102,8 +101,7 @@ export class Filling {
       this.#notes.add('change feeds must start again with after: 0', table);
     if (logged.length > 0) target.execute(RESTART_LOG);
     this.#begin('analyzing');
-    target.execute(`PRAGMA analysis_limit = ${ANALYSIS_ROWS}`);
-    for (const table of this.#tables) target.execute(`ANALYZE main.${quoteIdentifier(table)}`);
+    replaceStatistics(target);
   }
 
   #begin(phase: string): void {

@@ -5,6 +5,7 @@ import {
   foldCase,
   fts5ContentOption,
   fts5Option,
+  IS_AUTOMATIC_STATISTICS,
   plainIdentifier,
   quoteIdentifier,
   quoteText,
@@ -279,7 +280,8 @@ async function dump(session: ShellSession, words: readonly string[]): Promise<vo
       : '';
     const objects = await connection.query<SchemaObject>(
       `SELECT type, name, sql, CAST(sql AS BLOB) AS bytes FROM sqlite_schema o
-        WHERE sql IS NOT NULL AND name NOT IN (${shadows}) AND (${like.join(' OR ') || '1'}) ORDER BY rowid`,
+        WHERE sql IS NOT NULL AND NOT ${IS_AUTOMATIC_STATISTICS}
+          AND name NOT IN (${shadows}) AND (${like.join(' OR ') || '1'}) ORDER BY rowid`,
     );
     for (const object of objects) checkDefinition(object);
     await new Dump(session, connection, options).write(objects);

@@ -1,4 +1,4 @@
-import { quoteText } from '../../../common/sql/index.ts';
+import { IS_AUTOMATIC_STATISTICS, quoteText } from '../../../common/sql/index.ts';
 import { RESERVED_PREFIX } from '../../../migrations/index.ts';
 import { missingDatabaseHint } from '../../database-hints.ts';
 import { formatTable } from '../../tables/format-table.ts';
@@ -14,7 +14,8 @@ const LISTED_AS = `iif(${isReserved('name')} AND NOT ${isReserved('tbl_name')}, 
 
 /** Returns the condition for the objects that match a pattern. Without one, it leaves out Quorate's own. */
 function matching(pattern: string | undefined): string {
-  if (pattern === undefined) return `NOT ${isReserved(LISTED_AS)}`;
+  if (pattern === undefined)
+    return `NOT ${isReserved(LISTED_AS)} AND NOT ${IS_AUTOMATIC_STATISTICS}`;
   return `${LISTED_AS} LIKE ${quoteText(pattern)} ESCAPE '\\'`;
 }
 

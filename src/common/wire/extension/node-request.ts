@@ -29,6 +29,17 @@ export interface TextWork extends StatementText {
   readonly restores?: boolean | undefined;
 }
 
+/**
+ * A leader's own requests, which no client can send. The answer to 'analyze' is one row with the JSON that
+ * 'store-statistics' takes.
+ */
+export type StatisticsWork =
+  { readonly action: 'analyze' } | { readonly action: 'store-statistics'; readonly json: string };
+
+export function isStatisticsWork({ action }: { readonly action: string }): boolean {
+  return action === 'analyze' || action === 'store-statistics';
+}
+
 /** The work that a session requests from a database. */
 export type Work =
   /** Compiles a statement without running it. Returns its parameters, its columns and where it ends in the text. */
@@ -49,6 +60,7 @@ export type Work =
   | { readonly action: 'schema' | 'dry-run'; readonly json: string }
   | DraftWork
   | ReplayWork
+  | StatisticsWork
   /** Asks for ids of AUTOINCREMENT tables (`TicketRequest` of module `drafts`). The answer is one row with JSON. */
   | { readonly action: 'ticket'; readonly json: string }
   /** A step of a restore or copy into the database. The answer is one row with one JSON text. */

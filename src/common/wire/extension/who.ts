@@ -51,6 +51,9 @@ export const TEXT_KEYS = 32768n;
 /** Capability bit: the node has quorate_search_words(), which a schema may use. */
 export const SEARCH_WORDS = 65536n;
 
+/** Set beside `ABILITIES` by a node that loads automatic statistics, unless its settings turn them off. */
+export const ALLOWS_STATISTICS = 131072n;
+
 /**
  * Capability bits of this release: features, such as a new form of log entry, that may be used only once all members
  * have them. Nodes exchange these bits when they identify themselves. A bit never gets another meaning. C dqlite has

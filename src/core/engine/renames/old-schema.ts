@@ -1,5 +1,5 @@
 import { assert, QuorateError, SQLITE } from '../../../common/base/index.ts';
-import type { Rename } from '../../../common/sql/index.ts';
+import { quoteText, type Rename } from '../../../common/sql/index.ts';
 import {
   ForkStore,
   type PageMemory,
@@ -9,7 +9,7 @@ import {
 } from '../../pages/index.ts';
 import type { Execution } from '../execution.ts';
 import { LOCK } from '../file-handle.ts';
-import { SqlError } from '../nested-query.ts';
+import { NestedQuery, SqlError } from '../nested-query.ts';
 import { type RenamedSequence, renamedSequences } from '../row-log/old-sequences.ts';
 import { executeUnchecked, type PlainConnection } from '../statements/plain-connection.ts';
 import { sqliteError } from '../wasm/sqlite-library.ts';
@@ -115,6 +115,7 @@ export class OldSchema {
         'pragma writable_schema = on',
         'begin',
         ...undoingStatements(helper, this.#undone),
+        ...renamingStatistics(helper, this.#undone),
         ...this.#more,
         `create view ${MARKER} as select 1`,
         `pragma schema_version = ${pin.version.schema | 0}`,
@@ -189,4 +190,17 @@ function fixedSource(memory: PageMemory, version: Version, below: Pin): PageSour
     isNewest: () => true,
     isHead: () => true,
   };
+}
+
+/** ALTER TABLE leaves a table's statistics under the name that it had. */
+function renamingStatistics(helper: Execution, renames: readonly Rename[]): string[] {
+  const exists = "select 1 from main.sqlite_schema where name = 'sqlite_stat1'";
+  if (NestedQuery.texts(helper, exists).length === 0) return [];
+  return renames
+    .filter(({ table }) => table === undefined)
+    .map(({ from, to }) => {
+      const old = quoteText(from);
+      return `update main.sqlite_stat1 set tbl = ${old}, idx = iif(idx = tbl, ${old}, idx)
+        where tbl = ${quoteText(to)} collate nocase`;
+    });
 }

@@ -1,6 +1,6 @@
 import { type Clock, QuorateError, SQLITE, type Timer } from '../../../common/base/index.ts';
 import { isInternalName } from '../../../common/migration-rules/index.ts';
-import { difference, type Pin } from '../../pages/index.ts';
+import { difference, type Pin, schemaCookie } from '../../pages/index.ts';
 import { attempt } from '../statement/failure.ts';
 import type { ReadableStore } from '../store-directory.ts';
 import { PageTrees } from './page-trees.ts';
@@ -11,6 +11,7 @@ const SWEEP_MS = 5_000;
 const UNASKED_SWEEPS = 6;
 /** Table name under which schema changes are reported. They are detected by SQLite's schema cookie. */
 const SCHEMA = 'sqlite_schema';
+const STATISTICS = 'sqlite_stat1';
 
 /**
  * Finds the tables that differ between two versions of a database by comparing their pages. Writes therefore cost
@@ -66,7 +67,12 @@ export class ChangedTables {
     watched.unaskedSweeps = 0;
     this.#timer ??= this.#clock.after(SWEEP_MS, this.#sweep);
     this.#watched.set(store, watched);
-    return JSON.stringify({ index: pin.version.index, tables: watched.since(after) });
+    const addsStatistics = watched.statisticsAddedAt > after || undefined;
+    return JSON.stringify({
+      index: pin.version.index,
+      tables: watched.since(after),
+      addsStatistics,
+    });
   }
 
   /** Listeners ask only after a change, so a database without changes stays tracked for any length of time. */
@@ -95,6 +101,8 @@ class Watched {
   /** The database version at the last query for changes, kept to be compared with the next one. */
   pin: Pin;
   unaskedSweeps = 0;
+  /** Log index at which `sqlite_stat1` was found to be new. Automatic statistics create it without a new cookie (M41). */
+  statisticsAddedAt = 0;
   readonly #store: ReadableStore;
   /** Log index at which tracking of this database began. Earlier changes are unknown. */
   readonly #began: number;
@@ -145,12 +153,14 @@ class Watched {
     const { index } = next.version;
     const pages = difference(this.#store.memory, before, next.version);
     if (pages.length === 0) return;
-    if (next.version.schema !== before.schema) this.#note(SCHEMA, index);
+    if (schemaCookie(next.version.schema) !== schemaCookie(before.schema))
+      this.#note(SCHEMA, index);
     if (tables !== this.#tables) {
       const roots = rootsIn(tables);
       for (const name of new Set([...this.#roots.keys(), ...roots.keys()])) {
         if (this.#roots.get(name)?.join() !== roots.get(name)?.join()) this.#note(name, index);
       }
+      if (roots.has(STATISTICS) && !this.#roots.has(STATISTICS)) this.statisticsAddedAt = index;
       this.#tables = tables;
       this.#roots = roots;
     }

@@ -10,7 +10,7 @@ import {
   utf8,
 } from '../../../common/base/index.ts';
 import { type Classification, classify } from '../../../common/sql/index.ts';
-import type { LentVersion } from '../../../common/wire/index.ts';
+import { isStatisticsWork, type LentVersion } from '../../../common/wire/index.ts';
 import type { Connection, SessionCounters, Statement } from '../../engine/index.ts';
 import type {
   Observed,
@@ -48,6 +48,8 @@ export class SqlJob<S extends SqlSession = SqlSession> {
   readonly session: S;
   readonly deadline: number;
   readonly isBatch: boolean;
+  /** True for the node's own work, which gives way to all requests of clients. */
+  readonly isBackground: boolean;
   cursor: WorkCursor | undefined;
   readonly results: StatementResult[] = [];
   stop: StopReason | undefined;
@@ -95,6 +97,7 @@ export class SqlJob<S extends SqlSession = SqlSession> {
     this.session = session;
     this.deadline = submit.timeoutMs > 0 ? now + submit.timeoutMs : Number.POSITIVE_INFINITY;
     this.isBatch = submit.work.action === 'batch';
+    this.isBackground = isStatisticsWork(submit.work);
     this.cursor = workCursor(submit);
   }
 

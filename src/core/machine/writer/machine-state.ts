@@ -88,7 +88,7 @@ export abstract class MachineState extends RequestLoop<WriterSession> implements
   }
 
   /** Tries to take back the write lock that a session has borrowed. Returns true if the lock is now free. */
-  abstract reclaimWriteLock(session: number): boolean;
+  abstract reclaimWriteLock(session: number, isPatient?: boolean): boolean;
 
   protected newSession(id: number): WriterSession {
     return new WriterSession(id);

@@ -76,6 +76,10 @@ export class Scheduler {
   #hold(submit: Submit): void {
     const { clock, limits, queue, ready } = this.#state;
     const job = this.#state.accept(submit);
+    if (job.isBackground) {
+      ready.push(job);
+      return;
+    }
     job.queuedAt = clock.now();
     // No queue timeout inside a transaction: it must not fail just because its next statement came at a bad time.
     if (!job.session.inTransaction) job.waitsSince = clock.now();

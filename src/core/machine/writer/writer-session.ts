@@ -27,6 +27,8 @@ export interface WriteLockLoan {
   readonly store: PageStore;
   /** Keeps the database version readable on which the thread that borrowed the write lock works. */
   readonly pin: Pin;
+  /** True once the transaction has been told to give the lock back at its end. */
+  isAsked: boolean;
   /** True if another writer is waiting for the transaction to end. */
   isWanted: boolean;
   /** Last seen activity count of the thread that borrowed the write lock. No change means that the thread is idle. */

@@ -6,7 +6,7 @@ import {
 } from '../../../common/metrics/index.ts';
 import { ALL_RIGHTS } from '../../../common/rights/index.ts';
 import { classify } from '../../../common/sql/index.ts';
-import type { TransactionProgress } from '../../../common/wire/index.ts';
+import { isStatisticsWork, type TransactionProgress } from '../../../common/wire/index.ts';
 import type { PhaseReport, QueueReport } from '../../machine/index.ts';
 import type { Caller, NodeRequest } from '../contract.ts';
 
@@ -72,6 +72,7 @@ export class Trail {
     if (work.action === 'batch') this.#last = work.statements.runs;
     else if ('label' in work) this.#last = work.label;
     else if (work.action === 'restore') this.#last = '(restore or copy)';
+    else if (isStatisticsWork(work)) this.#last = '(updating statistics)';
     else this.#last = 'sql' in work ? work.sql : MIGRATION;
   }
 

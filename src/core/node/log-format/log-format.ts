@@ -2,6 +2,7 @@ import { FLAG_TERMS, TaskQueue, type Terms } from '../../../common/base/index.ts
 import {
   ABILITIES,
   ALLOWS_FORMAT_2,
+  ALLOWS_STATISTICS,
   commitTimeOf,
   FROM_DQLITE,
   IS_REPLICA,
@@ -61,7 +62,8 @@ export class LogFormat {
     const origin = this.#isFromDqlite ? FROM_DQLITE : 0n;
     const kind = this.#node.options.replicaOf === undefined ? SERVES_REPLICAS : IS_REPLICA;
     const format = raftLogFormat === 2 ? ALLOWS_FORMAT_2 : 0n;
-    return ABILITIES | OFFERED_CONNECTIONS | kind | origin | format;
+    const statistics = this.#node.options.autoAnalyze === false ? 0n : ALLOWS_STATISTICS;
+    return ABILITIES | OFFERED_CONNECTIONS | kind | origin | format | statistics;
   }
 
   /** On a leader that writes commit times: how far the newest one is ahead of its clock; undefined = it is not. */

@@ -89,6 +89,8 @@ export function beginOnConsensusThread(
   if (work.action !== 'statement' || work.borrows === true) return false;
   if (!shortReads.takes('consensus-transaction', work, 'leader')) return false;
   if (!node.isLeader || !node.epochs.isActive || !context.hasHeardMajority()) return false;
+  // On the SQL thread it begins after that write, which therefore cannot outdate what it has read.
+  if (node.statistics.storing === database) return false;
   if (!forks.mayBegin(database, declaration)) return false;
   new ConsensusTransaction(context, session).begin(pending, work.sql);
   return true;

@@ -1,4 +1,5 @@
 import { type RequestRecorder, SLOW_MS } from '../../../common/metrics/index.ts';
+import { isStatisticsWork } from '../../../common/wire/index.ts';
 import type { NodeRequest, RequestResult } from '../contract.ts';
 
 /** What one request has done and where its time went, for the metrics. Moments are readings of the clock, in ms. */
@@ -22,6 +23,7 @@ export class RequestMeter {
     result: RequestResult | undefined,
     now: number,
   ): void {
+    if (isStatisticsWork(work)) return;
     const tookMs = now - this.arrivedAt;
     // Skip the latency of reads that deliberately wait for a future entry: it says nothing about read speed.
     const isLongPoll = consistency === 'local' && minimumIndex > 0;

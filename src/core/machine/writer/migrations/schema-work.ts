@@ -16,7 +16,11 @@ export interface SchemaWork {
 }
 
 /** Runs a write transaction, or one that only reads and is rolled back. */
-export function write<T>(work: SchemaWork, run: (sql: InternalSql) => T, commits = true): T {
+export function write<T>(
+  work: Omit<SchemaWork, 'participants'>,
+  run: (sql: InternalSql) => T,
+  commits = true,
+): T {
   const { state, job, database, connection } = work;
   const before = state.observedHead(database);
   const sql = new InternalSql(connection);
