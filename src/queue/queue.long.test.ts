@@ -104,7 +104,7 @@ describe('adding', () => {
 
   test('data comes back equal', async () => {
     const { db, queue } = await fresh();
-    const drawn = await fc.sample(fc.json({ stringUnit: 'binary' }), 100);
+    const drawn = await fc.sample(fc.json({ stringUnit: 'binary' }), { numRuns: 100 });
     const all = [...drawn.map((json) => JSON.parse(json)), '\ud800\0', 'x'.repeat(256 * 1024 - 2)];
     await queue.addMany(all.map((data) => ({ data })));
     await queue.add({ dropped: undefined, row: await db.first('select 1 as one') });
@@ -152,7 +152,7 @@ describe('working', () => {
   test('due jobs start in the order of a sorted list, and leave no rows', async () => {
     const { db, queue } = await fresh();
     const job = fc.record({ priority: fc.integer({ min: -2, max: 2 }), hours: fc.nat(2) });
-    const jobs = (await fc.sample(job, 300)).map(({ priority, hours }, data) => ({
+    const jobs = (await fc.sample(job, { numRuns: 300 })).map(({ priority, hours }, data) => ({
       data,
       priority,
       at: new Date(Date.now() + (hours - 1.5) * 3_600_000),
