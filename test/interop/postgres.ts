@@ -8,20 +8,26 @@ import { Program } from '../support/processes/program.ts';
 const VERSIONS = '/usr/lib/postgresql';
 const NOBODY = 65_534;
 
-const programs = (existsSync(VERSIONS) ? readdirSync(VERSIONS) : [])
+/** The folder with Debian's `psql` and server, which tests use unless the version matters. */
+export const POSTGRES_PROGRAMS = (existsSync(VERSIONS) ? readdirSync(VERSIONS) : [])
   .map((version) => join(VERSIONS, version, 'bin'))
   .find((folder) => existsSync(join(folder, 'initdb')));
 
-/** Why PostgreSQL cannot be started; undefined = it can. */
-export const postgresProblem =
-  programs === undefined ? 'PostgreSQL is missing: run .ci/install peers' : undefined;
+/** The same for PostgreSQL 18. */
+export const NEWEST_POSTGRES = '/opt/postgresql-18/bin';
 
-/** The folder with `psql`. */
-export const POSTGRES_PROGRAMS = programs;
+/** Says why the PostgreSQL in a folder cannot be started; undefined = it can. */
+export function problemOf(programs: string | undefined): string | undefined {
+  const isInstalled = programs !== undefined && existsSync(join(programs, 'initdb'));
+  return isInstalled ? undefined : 'PostgreSQL is missing: run .ci/install postgres';
+}
 
-/** Starts PostgreSQL on 127.0.0.1, in an empty directory. The URL lacks the name of a database. */
+export const postgresProblem = problemOf(POSTGRES_PROGRAMS);
+
+/** Starts PostgreSQL on 127.0.0.1, in an empty directory, which also gets its socket. The URL lacks the name of a database. */
 export async function startPostgres(
   directory: string,
+  programs = POSTGRES_PROGRAMS,
 ): Promise<{ readonly url: string; stop(): Promise<unknown> }> {
   // PostgreSQL refuses to run as root.
   const isRoot = process.getuid?.() === 0;
@@ -48,7 +54,7 @@ export async function startPostgres(
     '-h',
     '127.0.0.1',
     `--port=${port}`,
-    '--unix_socket_directories=',
+    `--unix_socket_directories=${directory}`,
     '--fsync=off',
   );
   await server.says('ready to accept connections');

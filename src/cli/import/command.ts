@@ -40,8 +40,8 @@ export const importCommand: Command = {
     'Copies one snapshot of a PostgreSQL database into the tables that your migrations have created, and verifies ' +
     'every row. It imports everything or nothing, and refuses to finish if the target is written to meanwhile. If ' +
     'the types leave a choice, it asks for an option. Afterwards, it lists what it has not copied.\n\n' +
-    'What the URL leaves out comes from PGHOST, PGUSER, PGPASSWORD and the like, and from ~/.pgpass. For TLS, add ' +
-    '?sslmode=verify-full to the URL.\n\n' +
+    'The URL means what it means to psql, and what it leaves out comes from PGHOST, PGPASSWORD and the like, and from ' +
+    '~/.pgpass. The connection is encrypted if the server offers TLS. To verify the server, add ?sslmode=verify-full.\n\n' +
     'A FILE has CSV, JSON Lines or a JSON array, and may be compressed with gzip; - is standard input. Its rows are ' +
     'added to the table in one transaction, which blocks other writers unless you pass --batch.',
   ...groupedOptions([

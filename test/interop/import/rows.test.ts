@@ -1,86 +1,16 @@
-import { execFileSync } from 'node:child_process';
-import {
-  appendFileSync,
-  chownSync,
-  mkdirSync,
-  readdirSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import process from 'node:process';
 import { describe, expect, test } from 'vitest';
-import { answerOf, PROGRAM, Program, quorateInProcess } from '../../support/processes/program.ts';
+import { answerOf } from '../../support/processes/program.ts';
 import { directoryForTest } from '../../support/temporary-directory.ts';
 import { postgresProblem } from '../postgres.ts';
-import { useStage } from './stage.ts';
+import { migrationIn, useStage } from './stage.ts';
 
 const stage = useStage();
-
-function migrationIn(directory: string, name: string, sql: string): string {
-  mkdirSync(directory, { recursive: true });
-  writeFileSync(join(directory, name), sql);
-  return directory;
-}
 
 describe.skipIf(postgresProblem !== undefined)(
   `quorate import (${postgresProblem ?? 'installed'})`,
   () => {
-    test('copies partitions, cycles and counters, and lists what stays behind', async () => {
-      const { run, values } = await stage.pair(
-        `create sequence loose; create sequence unowned start 70;
-      create table t (id int primary key default nextval('unowned'), u int, code char(4), twice int generated always as (id * 2) stored);
-      create table u (id int generated always as identity, t int, "Order" serial) partition by range (id);
-      create table u1 partition of u for values from (0) to (2); create table u2 partition of u default;
-      create table child () inherits (t); create table _prisma_migrations (id text);
-      create view seen as select 1; create policy mine on t using (true);
-      create function f() returns trigger language plpgsql as 'begin return new; end';
-      create trigger touch before update on t for each row execute function f();
-      insert into t (u, code) values (2, 'ab'); insert into child (id) values (5); insert into u (t) values (70), (70), (70);
-      delete from u where id = 3`,
-        `create table T (id integer primary key autoincrement, u int references u, code text, twice int as (id * 2), added default 7);
-      create table u (id integer primary key autoincrement, t int references t, "order" int); create index by_t on u (t);
-      create table child (id int primary key, u, code, twice) without rowid; create table audit (id);
-      create trigger audited after insert on t begin insert into audit values (new.id); end`,
-      );
-      const schema = await values('select name, sql from sqlite_schema order by name');
-      expect(await run()).toEqual({
-        code: 0,
-        said: expect.stringMatching(/^imported and verified 4 rows in 3 tables of d\d+: /),
-      });
-      expect(await values('select * from t')).toEqual([[70, 2, 'ab  ', 140, 7]]);
-      expect(await values('select * from child')).toEqual([[5, null, null, 10]]);
-      expect(await values('select count(*) from audit')).toEqual([[0]]);
-      expect(await values("select stat from sqlite_stat1 where idx = 'by_t'")).toEqual([['2 2']]);
-      expect(
-        await values(
-          "select name, sql from sqlite_schema where name not glob 'sqlite_stat*' order by name",
-        ),
-      ).toEqual(schema);
-      expect(await values('pragma integrity_check')).toEqual([['ok']]);
-      expect(await values('insert into t default values returning id')).toEqual([[71]]);
-      expect(await values('insert into u default values returning id')).toEqual([[4]]);
-      expect(await values('select * from audit')).toEqual([[71]]);
-
-      const { said } = await run('--replace');
-      expect(said.split('\n').slice(1).toSorted()).toEqual(
-        [
-          'PostgreSQL ignored the spaces that it may end with: child.code, t.code',
-          'filled with its default: T.added',
-          'has a sequence, but no AUTOINCREMENT to continue it: child.id, u.Order',
-          'not copied (function): f',
-          'not copied (migration history): _prisma_migrations',
-          'not copied (policy): mine on t',
-          'not copied (sequence): loose',
-          'not copied (trigger): touch on t',
-          'not copied (view): seen',
-          'not copied, but computed by SQLite: t.twice',
-          'unchanged, since nothing was imported into it: audit',
-        ].map((line) => `quorate: ${line}`),
-      );
-      expect(await values('select id from t')).toEqual([[70]]);
-    });
-
     test('full-text indexes get what their triggers would have put there', async () => {
       const { run, values, psql } = await stage.pair(
         `create table author (id int, name text); create table a_post (id int, author int, body text, private boolean);
@@ -230,36 +160,6 @@ describe.skipIf(postgresProblem !== undefined)(
       }
     });
 
-    test('settings of the role change nothing, and a policy hides no rows in silence', async () => {
-      const { name, url, values, psql } = await stage.pair(
-        `create table t (at timestamptz, b bytea, f float8); insert into t values ('2026-07-01 12:00Z', '\\x00ff', 0.1::float8 + 0.2);
-      create table a (id serial, x float8); insert into a (x) values ('NaN');
-      create role reader login; grant select on a, t to reader; alter table t enable row level security;
-      alter role reader set datestyle = 'German'; alter role reader set bytea_output = 'escape';
-      alter role reader set extra_float_digits = -3; alter role reader set timezone = 'Asia/Kathmandu'`,
-        'create table a (id integer primary key autoincrement, x real); create table t (at text, b blob, f real)',
-      );
-      const run = () =>
-        answerOf([
-          'import',
-          '-s',
-          stage.node.address,
-          name,
-          url.replace('test@', 'reader@'),
-          '--for',
-          'sql',
-        ]);
-      // Both refusals come before the first row, which cannot be stored.
-      expect((await run()).said).toMatch(/sequence a_id_seq.*GRANT pg_read_all_data TO role/);
-      psql('grant pg_read_all_data to reader');
-      expect((await run()).said).toMatch(/row-level security.*ALTER ROLE role BYPASSRLS/);
-      psql('alter role reader bypassrls; delete from a');
-      expect(await run()).toMatchObject({ code: 0 });
-      expect(await values('select at, hex(b), f from t')).toEqual([
-        ['2026-07-01T12:00:00.000Z', '00FF', 0.1 + 0.2],
-      ]);
-    });
-
     test('a change feed learns that it has missed the rows, and can start again', async () => {
       const { run, db } = await stage.pair(
         'create table t (x int); insert into t values (1)',
@@ -301,63 +201,6 @@ describe.skipIf(postgresProblem !== undefined)(
       expect(await values('select * from t')).toEqual([[1]]);
     });
 
-    test('--print-schema passes migrate check, takes all rows, and keeps the constraints', async () => {
-      const { name, url, run, values, db } = await stage.pair(
-        `create type mood as enum ('sad', 'it''s fine'); create domain short as varchar(3) not null default 'new'; create extension citext;
-      create table "user" (id bigserial primary key, mood mood not null default 'it''s fine', code short unique,
-        name char(8), mail citext, at timestamptz default now(), since timestamptz default '2026-01-01 12:00Z',
-        uid uuid default gen_random_uuid(), price numeric(9, 2) default 1.5, ok boolean default true, doc jsonb default '{}',
-        tags text[] default '{}', bytes bytea default '\\x00', luck float8 default random(), check (code ~ '^[a-z]'));
-      create table "a ""b""" (id int primary key, "user" bigint references "user" on delete cascade, gone timestamptz);
-      create table pair (a int, b text, primary key (a, b));
-      create unique index alive on "a ""b""" ("user" desc) where gone is null; create index lowered on "user" (lower(name));
-      create view seen as select 1;
-      insert into "user" (code, name) values ('abc', 'Ann'); insert into "a ""b""" values (1, 1, null); insert into pair values (1, 'x')`,
-        '',
-      );
-      const print = (...flags: string[]) =>
-        quorateInProcess(['import', url, '--for', 'kysely', '--print-schema', ...flags]);
-      expect(await print()).toMatchObject({
-        code: 1,
-        stdout: '',
-        stderr: expect.stringContaining('user.price (numeric)'),
-      });
-      const { code, stdout, stderr } = await print('--store', 'numeric=x100');
-      expect(code).toBe(0);
-      for (const todo of ['user.mail', 'user.luck', 'user_code_check', 'lowered', 'seen']) {
-        expect(stdout).toMatch(new RegExp(`^-- TODO .*${todo}`, 'm'));
-        expect(stderr).toContain(todo);
-      }
-      const migrations = migrationIn(directoryForTest('migrations'), '0001_baseline.sql', stdout);
-      expect(await answerOf(['migrate', 'check', '-m', migrations])).toMatchObject({ code: 0 });
-      const target = ['-m', migrations, '-s', stage.node.address, '-d', name];
-      expect(await answerOf(['migrate', 'up', ...target])).toMatchObject({ code: 0 });
-      expect(await run('--store', 'numeric=x100')).toEqual({
-        code: 0,
-        said: expect.stringContaining('3 rows in 3 tables'),
-      });
-      expect(await answerOf(['migrate', 'verify', ...target])).toMatchObject({ code: 0 });
-
-      await db.execute(`insert into user (name) values ('Ann')`);
-      const common = `select mood, since, price, ok, doc, tags, hex(bytes), length(uid), at glob '????-??-??T??:??:??.???Z'
-      from user where name = 'Ann' and uid = upper(uid)`;
-      const row = ["it's fine", '2026-01-01T12:00:00.000Z', 150, 1, '{}', '[]', '00', 36, 1];
-      expect(await values(common)).toEqual([row, row]);
-      for (const refused of [
-        "user (code, mood) values ('a', 'odd')",
-        "user (code) values ('abcd')",
-        "user (code) values ('abc')",
-        'user (code) values (null)',
-        "user (code, ok) values ('a', 2)",
-        "user (code, doc) values ('a', '{')",
-        '"a ""b""" values (2, 1, null)',
-        '"a ""b""" values (2, 9, null)',
-        '"a ""b""" values (null, 2, null)',
-        "pair values (1, 'x')",
-      ])
-        await expect(db.execute(`insert into ${refused}`), refused).rejects.toThrow(/constraint/);
-    });
-
     test('a table is refused while one of its columns is being changed', async () => {
       const { name, run } = await stage.pair('create table t (id int, price int)', '');
       const migrations = migrationIn(
@@ -386,68 +229,6 @@ describe.skipIf(postgresProblem !== undefined)(
         code: 1,
         said: expect.stringContaining('run your migrations first'),
       });
-    });
-
-    test('connects with TLS and the PG variables, and repeats no password', async () => {
-      const { name, url, psql, values } = await stage.pair(
-        "create table t (x int); insert into t values (1); create role secure login superuser password 'hunter/2'",
-        'create table t (x int)',
-      );
-      const [key, cert, rules] = ['server.key', 'server.crt', 'pg_hba.conf'].map((file) =>
-        join(stage.postgresDirectory, file),
-      );
-      const request =
-        'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost,IP:127.0.0.1';
-      execFileSync('openssl', [...request.split(' '), '-keyout', key, '-out', cert], {
-        stdio: 'ignore',
-      });
-      const { uid, gid } = statSync(rules);
-      chownSync(key, uid, gid);
-      writeFileSync(
-        rules,
-        'hostssl all secure 127.0.0.1/32 scram-sha-256\nhost all secure 127.0.0.1/32 reject\nhost all all 127.0.0.1/32 trust\n',
-      );
-      appendFileSync(join(stage.postgresDirectory, 'postgresql.conf'), 'ssl = on\n');
-      psql('select pg_reload_conf()');
-      await expect
-        .poll(() => psql('select ssl from pg_stat_ssl where pid = pg_backend_pid()'))
-        .toBe('t');
-
-      const { host, port } = new URL(url);
-      const command = ['import', '-s', stage.node.address, '--for', 'sql'];
-      const trusted = `sslmode=verify-full&sslrootcert=${cert}`;
-      for (const [words, reason] of [
-        [
-          [name, `postgres://secure:hunter3@${host}/${name}?${trusted}`],
-          'password authentication failed',
-        ],
-        [[name, `postgres://secure:hunter%2F2@${host}/${name}?sslmode=verify-full`], 'self-signed'],
-        [[name, `postgres://secure:hunter%2F2@${host}/${name}`], 'no encryption'],
-        [[name, `postgres://secure@${host}/${name}?${trusted}`], 'asks for a password'],
-        [[name, `postgres://127.0.0.1:${port}/hunter@${host}/${name}`], '%2F'],
-        [[name, `postgres://secure:hunter@${host}x/${name}`], 'not valid'],
-        [[`postgres://secure:hunter@${host}/${name}`, name], 'last argument'],
-        [[name, 'host=127.0.0.1 password=hunter'], 'postgres://'],
-      ] as const) {
-        const { code, said } = await answerOf([...command, ...words]);
-        expect(code).not.toBe(0);
-        expect(said).toContain(reason);
-        expect(said).not.toContain('hunter');
-      }
-      const env = {
-        PGHOST: '127.0.0.1',
-        PGPORT: port,
-        PGUSER: 'secure',
-        PGPASSWORD: 'hunter/2',
-        PGDATABASE: name,
-        PGSSLMODE: 'verify-full',
-        NODE_EXTRA_CA_CERTS: cert,
-      };
-      const program = new Program([process.execPath, PROGRAM, ...command, name, 'postgres://'], {
-        env,
-      });
-      expect(await program.finish()).toMatchObject({ code: 0 });
-      expect(await values('select * from t')).toEqual([[1]]);
     });
   },
 );

@@ -2,6 +2,7 @@ import { foldCase, formatLiteral, quoteIdentifier, quoteText } from '../../../co
 import { type Converter, converterFor, TOOL_HABITS, ValueRefusal } from '../values/index.ts';
 import { type Column, readCatalog, type Table } from './catalog.ts';
 import type { Choices } from './choices.ts';
+import { comparisonOf } from './comparisons.ts';
 import { Findings } from './findings.ts';
 import { type Constraint, type Index, readConstraints, readIndexes } from './keys.ts';
 import { readLeftBehind } from './left-behind.ts';
@@ -23,12 +24,7 @@ const IS_NOW = /^(?:now\(\)|CURRENT_TIMESTAMP(?:\(\d\))?)$/;
 const IS_RANDOM_UUID = /^(?:\w+\.)?(?:gen_random_uuid|uuid_generate_v4)\(\)$/;
 /** A condition of a partial index that means the same in SQLite. */
 const IS_PORTABLE = /^(?:[()]|(?:\w+|"[^"]+") IS (?:NOT )?NULL| AND | OR )*$/;
-const ACTIONS: Readonly<Record<string, string>> = {
-  r: 'RESTRICT',
-  c: 'CASCADE',
-  n: 'SET NULL',
-  d: 'SET DEFAULT',
-};
+const IS_NEXT_VALUE = /^nextval\('(?:[^']|'')+'::regclass\)$/;
 const NO_DECIMALS =
   'SQLite has no decimals. Choose with --store WHAT=real (sums are inexact), x100 (cents) or text (sorts as text)';
 
@@ -75,20 +71,25 @@ class Baseline {
   todo(what: string, name: string, sql?: string | null): void {
     this.#notes.add(`TODO (${what})`, name);
     // A line break would end the comment.
-    this.lines.push(`-- TODO ${what} ${name}${sql ? `: ${sql}` : ''}`.replace(/\s+/g, ' '));
+    this.lines.push(
+      `-- TODO ${what} ${name}${sql ? `: ${sql}` : ''}`.replace(/\s*[\r\n]\s*/g, ' '),
+    );
   }
 
   async addTable(table: Table): Promise<void> {
     const counter = table.columns.find((column) => isCounter(table, column));
+    if (table.parent !== null)
+      this.todo('inheritance of', table.name, `INHERITS (${table.parent})`);
     const parts: string[] = [];
     for (const column of table.columns) parts.push(await this.#column(table, column));
     const hasKey = table.key.length > 0 && hasColumns(table, table.key);
     if (hasKey && counter === undefined) parts.push(`PRIMARY KEY (${list(table.key)})`);
     for (const constraint of await readConstraints(this.#snapshot, table)) {
+      const { name, type, sql, understood } = constraint;
       const key = this.#foreignKey(table, constraint);
       if (key !== undefined) parts.push(key);
-      else if (constraint.type !== 'p' || !hasKey)
-        this.todo('constraint', constraint.name, constraint.sql);
+      const isKept = key !== undefined || (type === 'p' && hasKey) || type === 'u' || type === 'n';
+      if (!isKept || sql !== understood) this.todo('constraint', name, sql);
     }
     this.lines.push(
       `CREATE TABLE ${quoteIdentifier(table.name)} (\n  ${parts.join(',\n  ')}\n) STRICT;`,
@@ -108,13 +109,21 @@ class Baseline {
       this.#problems.add(choice, `${label} (${type.name})`);
       return name;
     }
-    if (isCounter(table, column)) return `${name} INTEGER PRIMARY KEY AUTOINCREMENT`;
+    if (isCounter(table, column)) {
+      if (column.isAlwaysIdentity) this.todo('identity', label, 'GENERATED ALWAYS');
+      if (column.sequenceOptions !== null) this.todo('sequence of', label, column.sequenceOptions);
+      if (column.default !== null && !IS_NEXT_VALUE.test(column.default))
+        this.todo('default of', label, column.default);
+      return `${name} INTEGER PRIMARY KEY AUTOINCREMENT`;
+    }
     // An INTEGER PRIMARY KEY would make up a value for NULL, which PostgreSQL refuses.
     const parts = [name, declared === 'INTEGER' && isKey(table, column) ? 'INT' : declared];
     if (column.isRequired || type.isRequired) parts.push('NOT NULL');
     if (type.name === 'bpchar') parts.push('COLLATE RTRIM');
     if (type.name === 'uuid') parts.push('COLLATE NOCASE');
-    if (type.name === 'citext') this.todo('case-insensitive column', label);
+    const comparison = comparisonOf(column);
+    if (comparison !== undefined) this.todo('comparison of', label, comparison);
+    if (type.name === 'enum[]') this.todo('allowed values of', label, column.sqlType);
     const value = await this.#defaultOf(column, format, convert);
     if (value !== undefined) parts.push(`DEFAULT ${value}`);
     for (const check of checksOf(column, name)) parts.push(`CHECK (${check})`);
@@ -134,7 +143,7 @@ class Baseline {
   ): Promise<string | undefined> {
     const { label, type, sequence, default: sql } = column;
     if (column.isGenerated) this.todo('generated column', label, sql);
-    else if (sequence !== null) this.todo('sequence of', label, sequence);
+    else if (sequence !== null) this.todo('sequence of', label, sql ?? sequence);
     if (column.isGenerated || sequence !== null || sql === null) return undefined;
     if (IS_RANDOM_UUID.test(sql)) return `(${RANDOM_UUID})`;
     const isTime = type.kind === 'instant' || type.kind === 'local';
@@ -161,14 +170,13 @@ class Baseline {
 
   #foreignKey(table: Table, key: Constraint): string | undefined {
     const parent = this.#tables.find(({ oid }) => oid === key.parent);
-    if (parent === undefined || /MATCH FULL|SET (?:NULL|DEFAULT) \(|NOT VALID$/.test(key.sql))
+    // An unknown clause, such as NOT ENFORCED, may turn a key off. DEFERRABLE only allows what SQLite has no statement for.
+    if (parent === undefined || key.sql.replace(/ DEFERRABLE$/, '') !== key.understood)
       return undefined;
     if (!hasColumns(table, key.columns) || !hasColumns(parent, key.parentColumns)) return undefined;
     return [
       `FOREIGN KEY (${list(key.columns)})`,
-      `REFERENCES ${quoteIdentifier(parent.name)} (${list(key.parentColumns)})`,
-      ...(key.onDelete in ACTIONS ? [`ON DELETE ${ACTIONS[key.onDelete]}`] : []),
-      ...(key.onUpdate in ACTIONS ? [`ON UPDATE ${ACTIONS[key.onUpdate]}`] : []),
+      `REFERENCES ${quoteIdentifier(parent.name)} (${list(key.parentColumns)})${key.actions}`,
       ...(key.isDeferred ? ['DEFERRABLE INITIALLY DEFERRED'] : []),
     ].join(' ');
   }
@@ -182,6 +190,9 @@ class Baseline {
       this.todo(isUnique ? 'UNIQUE index' : 'index', index.name, index.sql);
       return;
     }
+    // Other clauses, such as a collation, only make more values equal. So the index below refuses no row that this one accepts.
+    if (!index.hasConstraint && !index.sql.endsWith(index.understood))
+      this.todo('options of the index', index.name, index.sql);
     let { name } = index;
     for (let i = 2; this.#names.has(foldCase(name)); i++) name = `${index.name}_${i}`;
     this.#names.add(foldCase(name));

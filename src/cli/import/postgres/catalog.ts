@@ -4,6 +4,7 @@ import type { Format } from '../values/index.ts';
 import type { Choices } from './choices.ts';
 import { type ColumnType, readTypes } from './column-types.ts';
 import type { Findings } from './findings.ts';
+import { type Family, Inheritance } from './inheritance.ts';
 import type { Server, Snapshot } from './snapshot.ts';
 
 /** Each tool keeps its own history in Quorate, and that describes other migrations. */
@@ -13,12 +14,13 @@ const HISTORY =
 const TYPEORM_HISTORY = 'id timestamp name';
 
 /** Whether the object `c` in the schema `n` is the application's, and not of PostgreSQL or of an extension. */
-export const IS_OWN = `n.nspname !~ '^pg_|^information_schema$'
+const IS_OWN = `n.nspname !~ '^pg_|^information_schema$'
   and not exists (select from pg_depend where objid = c.oid and classid = c.tableoid and deptype = 'e')`;
 
 /** Partitions are read through their parent. */
 const TABLES = `
-  select c.oid, nspname as schema, relname as name, relkind = 'p' as "isPartitioned",
+  select c.oid, nspname as schema, relname as name,
+    (select inhparent::regclass::text from pg_inherits where inhrelid = c.oid and inhseqno = 1) as parent,
     array(select attname::text from pg_attribute where attrelid = c.oid and attnum > 0 and not attisdropped order by attnum) as names,
     coalesce((select ${columnNames('conrelid', 'conkey')} from pg_constraint where conrelid = c.oid and contype = 'p'), '{}') as key
   from pg_class as c join pg_namespace as n on n.oid = relnamespace
@@ -27,22 +29,34 @@ const TABLES = `
 /** `pg_get_serial_sequence` misses a sequence that a default names and that no column owns. */
 const COLUMNS = `
   select attname as name, atttypid as oid, atttypmod as modifier, format_type(atttypid, atttypmod) as "sqlType",
-    attnotnull as "isRequired",
+    attnotnull as "isRequired", attidentity = 'a' as "isAlwaysIdentity",
+    (select quote_ident(collname) from pg_collation as l
+      where l.oid = attcollation and collname not in ('default', 'C', 'POSIX', 'ucs_basic')) as collation,
     attgenerated <> '' as "isGenerated", pg_get_expr(coalesce(adbin, typdefaultbin), attrelid) as default,
     coalesce(adbin, typdefaultbin)::text !~ '{(?!CONST|RELABELTYPE|COERCETODOMAIN|ARRAYEXPR|ARRAYCOERCEEXPR|CASETESTEXPR|FUNCEXPR [^{]*funcformat [12])' as "hasConstantDefault",
-    coalesce(
-      (select refobjid::regclass::text from pg_depend join pg_class as s on s.oid = refobjid
-        where classid = 'pg_attrdef'::regclass and objid = d.oid and refclassid = s.tableoid and relkind = 'S' limit 1),
-      pg_get_serial_sequence(attrelid::regclass::text, attname)
-    ) as sequence
+    sequence::text, nullif(concat_ws(', ',
+      'INCREMENT BY ' || nullif(seqincrement, 1), 'MINVALUE ' || nullif(seqmin, 1), 'START WITH ' || nullif(seqstart, 1),
+      case when seqmax not in (32767, 2147483647, 9223372036854775807) then 'MAXVALUE ' || seqmax end,
+      case when seqcycle then 'CYCLE' end,
+      (select 'shared by ' || count(*) || ' columns' from pg_depend join pg_attrdef as o on o.oid = objid and o.tableoid = classid
+        where refclassid = 'pg_class'::regclass and refobjid = seqrelid
+          and not exists (select from pg_inherits where inhrelid = o.adrelid) having count(*) > 1)
+    ), '') as "sequenceOptions"
   from pg_attribute join pg_type as t on t.oid = atttypid left join pg_attrdef as d on adrelid = attrelid and adnum = attnum
+    cross join coalesce(
+      (select refobjid::regclass from pg_depend join pg_class as s on s.oid = refobjid
+        where classid = 'pg_attrdef'::regclass and objid = d.oid and refclassid = s.tableoid and relkind = 'S' limit 1),
+      pg_get_serial_sequence(attrelid::regclass::text, attname)::regclass
+    ) as sequence
+    left join pg_sequence on seqrelid = sequence
   where attrelid = $1 and attnum > 0 and not attisdropped order by attnum`;
 
 interface TableRow {
   readonly oid: number;
   readonly schema: string;
   readonly name: string;
-  readonly isPartitioned: boolean;
+  /** The first table that it inherits from. */
+  readonly parent: string | null;
   /** The names of all columns, also of omitted ones. */
   readonly names: readonly string[];
   /** The columns of the primary key. */
@@ -55,12 +69,17 @@ interface ColumnRow {
   readonly modifier: number;
   readonly sqlType: string;
   readonly isRequired: boolean;
+  readonly isAlwaysIdentity: boolean;
+  /** The column's own collation, unless that compares bytes. */
+  readonly collation: string | null;
   readonly isGenerated: boolean;
   /** The SQL of the default, or of a generated column. */
   readonly default: string | null;
   readonly hasConstantDefault: boolean | null;
   /** The quoted name of the sequence that fills the column. */
   readonly sequence: string | null;
+  /** How that sequence differs from a counter of this column that goes 1, 2, 3. */
+  readonly sequenceOptions: string | null;
 }
 
 export interface Column extends ColumnRow {
@@ -73,19 +92,25 @@ export interface Column extends ColumnRow {
   printed(value: string): string;
 }
 
-export interface Table extends TableRow {
+export interface Table extends TableRow, Family {
   readonly columns: readonly Column[];
 }
 
-/** Returns SQL for an array with the names of a table's columns, given an array of their numbers. */
-export function columnNames(table: string, numbers: string): string {
-  return `array(select attname::text from unnest(${numbers}) with ordinality as k(number, place)
+/** Returns SQL for an array with the names of a table's columns, given an array of their numbers. `item` may use `place`, from 1. */
+export function columnNames(table: string, numbers: string, item = 'attname::text'): string {
+  return `array(select ${item} from unnest(${numbers}) with ordinality as k(number, place)
     join pg_attribute on attrelid = ${table} and attnum = number order by place)`;
 }
 
-/** Returns what follows FROM. A table that inherits from this one is imported on its own. */
-export function fromClause({ schema, name, isPartitioned }: TableRow): string {
-  return `${isPartitioned ? '' : 'only '}${quoteIdentifier(schema)}.${quoteIdentifier(name)}`;
+/** Returns what follows FROM to get the rows of a plain SELECT, except for those that go into other tables. */
+export function fromClause(table: Table): string {
+  const { importedApart } = table;
+  const filter = importedApart.length === 0 ? '' : ` where tableoid <> all('{${importedApart}}')`;
+  return qualifiedName(table) + filter;
+}
+
+function qualifiedName({ schema, name }: TableRow): string {
+  return `${quoteIdentifier(schema)}.${quoteIdentifier(name)}`;
 }
 
 /** Takes the snapshot, and returns the tables and columns that the user has not omitted. */
@@ -103,7 +128,7 @@ export async function readCatalog(
   const lock = async (rows: readonly TableRow[]): Promise<TableRow[]> => {
     const wanted = rows.filter((row) => isWanted(row) && !isHistory(row));
     if (wanted.length > 0)
-      await snapshot.rows(`lock ${wanted.map(fromClause).join(', ')} in access share mode`);
+      await snapshot.rows(`lock ${wanted.map(qualifiedName).join(', ')} in access share mode`);
     return wanted;
   };
   // TRUNCATE and ALTER TABLE ignore snapshots, so the tables are locked before the snapshot is taken.
@@ -114,7 +139,7 @@ export async function readCatalog(
   for (const { name } of all.filter(isHistory)) notes.add('not copied (migration history)', name);
 
   const describe = await readTypes(snapshot);
-  const tables: Table[] = [];
+  const tables: Omit<Table, keyof Family>[] = [];
   for (const table of await lock(all)) {
     const columns: Column[] = [];
     for (const row of await snapshot.rows<ColumnRow>(COLUMNS, table.oid)) {
@@ -131,7 +156,9 @@ export async function readCatalog(
   }
   choices.reportUnused(problems);
   if (all.length === 0) problems.add('this database has no tables', 'PostgreSQL');
-  return tables;
+  const inheritance = await Inheritance.read(snapshot);
+  const imported = new Set(tables.map(({ oid }) => oid));
+  return tables.map((table) => ({ ...table, ...inheritance.familyOf(table.oid, imported) }));
 }
 
 /** Prisma 7's adapter writes and reads `timestamptz` as the session's wall clock, and calls that UTC. Prisma 6 did not. */
@@ -141,7 +168,7 @@ function prismaChoice(
   { tool, timeZone }: Choices,
 ): string | undefined {
   if (tool !== 'prisma' || kind !== 'instant' || isUtc || timeZone !== undefined) return undefined;
-  return `the server's time zone is ${zone}, so Prisma 7 shows these times shifted. Pass --time-zone ${zone} to keep the times that it shows, or --time-zone UTC for those that psql and Prisma 6 show`;
+  return `the server's time zone is ${zone}, so Prisma 7 shows these times shifted. Pass --time-zone${zone.startsWith('-') ? '=' : ' '}${zone} to keep the times that it shows, or --time-zone UTC for those that psql and Prisma 6 show`;
 }
 
 function printerOf({ kind, name }: ColumnType, { tool, timeZone }: Choices): Column['printed'] {
@@ -149,8 +176,8 @@ function printerOf({ kind, name }: ColumnType, { tool, timeZone }: Choices): Col
   if (name === 'money[]') return (value) => `${value}::numeric[]`;
   // SQLite refuses what is left of a value that is too large, whose digits might not even fit into a string.
   if (name === 'bytea') return (value) => `substr(${value}, 1, ${LIMITS.valueBytes + 1})`;
-  // The zone has passed `parseTimeZone`, so it has no quote.
-  if (tool === 'prisma' && kind === 'instant')
-    return (value) => `${value} at time zone '${timeZone ?? 'UTC'}'`;
-  return (value) => value;
+  if (tool !== 'prisma' || kind !== 'instant') return (value) => value;
+  // The zone has passed `parseTimeZone`, so it has no quote. As a string, PostgreSQL would take +02:00 for two hours west.
+  const zone = `${/^[+-]/.test(timeZone ?? '') ? 'interval ' : ''}'${timeZone ?? 'UTC'}'`;
+  return (value) => `${value} at time zone ${zone}`;
 }

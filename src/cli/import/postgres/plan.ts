@@ -3,13 +3,14 @@ import { foldCase, quoteIdentifier, sameName } from '../../../common/sql/index.t
 import { type Converter, converterFor } from '../values/index.ts';
 import type { Column, Table } from './catalog.ts';
 import type { Choices } from './choices.ts';
+import { comparisonOf } from './comparisons.ts';
 import type { Findings } from './findings.ts';
 
 export type Target = EditableCopy['sql'];
 
 const TABLES = `select name from pragma_table_list where schema = 'main' and type = 'table'
   and name not glob 'sqlite_*' and name not glob '__quorate*' and name not glob '_quorate_change_*' order by name`;
-const COLUMNS = 'select name, type, hidden <> 0 from pragma_table_xinfo(?)';
+const COLUMNS = 'select name, type, hidden <> 0, "notnull" from pragma_table_xinfo(?)';
 const PARENTS = 'select distinct "table" from pragma_foreign_key_list(?)';
 /** The triggers with which a migration keeps an old and a new column in step. */
 const IS_MIGRATING = `select 1 from sqlite_schema where type = 'trigger' and tbl_name = ? collate nocase
@@ -46,16 +47,19 @@ export function planImport(tables: readonly Table[], planning: Planning): TableP
     const name = unmatched.get(foldCase(source.name));
     unmatched.delete(foldCase(source.name));
     if (name !== undefined) plans.push(planTable(source, name, planning));
-    else {
-      problems.add(
-        'the database has no such table. Create it with a migration, or leave it out with --omit',
-        `${source.schema}.${source.name}`,
-      );
-    }
+    else problems.add(missingTable(source, tables), `${source.schema}.${source.name}`);
   }
   for (const name of unmatched.values())
     notes.add('unchanged, since nothing was imported into it', name);
   return parentsFirst(plans, target);
+}
+
+function missingTable({ oid, parent }: Table, tables: readonly Table[]): string {
+  const isShownByParent = tables.some(({ importedApart }) => importedApart.includes(oid));
+  const remedy = isShownByParent
+    ? `import its rows into ${parent}, which it inherits from, with --omit`
+    : 'leave it out with --omit';
+  return `the database has no such table. Create it with a migration, or ${remedy}`;
 }
 
 /** Returns the first table of each name. SQLite has one schema, and ignores case. */
@@ -83,10 +87,15 @@ function planTable(source: Table, name: string, planning: Planning): TablePlan {
     problems.add('the table has rows already. To delete them, pass --replace', name);
   if (target.rows(IS_MIGRATING, name).length > 0)
     problems.add('a migration of the table is unfinished. See quorate migrate status', name);
+  if (source.importedApart.length > 0)
+    notes.add('lacks the rows of the inheriting tables that were imported on their own', name);
 
-  const unmatched = target
-    .texts(COLUMNS, name)
-    .map(([column, type, isGenerated]) => ({ column, type, isGenerated: isGenerated === '1' }));
+  const unmatched = target.texts(COLUMNS, name).map(([column, type, isGenerated, isRequired]) => ({
+    column,
+    type,
+    isGenerated: isGenerated === '1',
+    isRequired: isRequired === '1',
+  }));
   const columns = source.columns.flatMap((column): ColumnPlan | [] => {
     const { label, type, format } = column;
     const at = unmatched.findIndex((each) => sameName(each.column, column.name));
@@ -99,18 +108,28 @@ function planTable(source: Table, name: string, planning: Planning): TablePlan {
       notes.add('not copied, but computed by SQLite', label);
       return [];
     }
-    if (type.name === 'citext') notes.add('PostgreSQL compared it without regard to case', label);
+    const comparison = comparisonOf(column);
+    if (comparison !== undefined) notes.add(comparison, label);
+    if (column.sequenceOptions !== null)
+      notes.add(`not copied (options of the sequence: ${column.sequenceOptions})`, label);
     if (type.name === 'bpchar')
       notes.add('PostgreSQL ignored the spaces that it may end with', label);
     const count = (what: string): void => notes.add(what, label);
     const convert = converterFor(type, found.type, format, choices, count);
-    if (typeof convert === 'function') return { source: column, convert };
+    const isList = choices.tool === 'prisma' && type.kind === 'array';
+    if (typeof convert === 'function')
+      return { source: isList && found.isRequired ? emptyIfNull(column) : column, convert };
     problems.add(convert.choice, `${label} (${type.name})`);
     return [];
   });
   for (const { column, isGenerated } of unmatched)
     if (!isGenerated) notes.add('filled with its default', `${name}.${column}`);
   return { source, name, columns };
+}
+
+/** Prisma leaves a list NULL until it is set, and reads that as an empty list. */
+function emptyIfNull(column: Column): Column {
+  return { ...column, printed: (value) => `coalesce(${column.printed(value)}, '{}')` };
 }
 
 /** Orders the tables as an application would fill them, as far as cycles allow. Triggers of search indexes rely on that. */

@@ -23,6 +23,7 @@ import { withWaitingNotice } from '../../terminal/waiting-notice.ts';
 import { baselineOf } from './baseline.ts';
 import { readCatalog, type Table } from './catalog.ts';
 import { Choices } from './choices.ts';
+import { ConnectionParameters } from './connection/index.ts';
 import { Filling } from './filling.ts';
 import { Findings, ImportRefusal } from './findings.ts';
 import { readLeftBehind } from './left-behind.ts';
@@ -31,15 +32,15 @@ import { Snapshot } from './snapshot.ts';
 
 const INTERRUPTED_CODE = 130;
 const NOT_FOR_A_SCHEMA = ['servers', 'replace', 'output'];
-const SIZE = `select coalesce(sum(pg_table_size(oid)), 0)::float8 as bytes from pg_class
-  where coalesce(pg_partition_root(oid), oid) = any($1)`;
+const SIZE =
+  'select coalesce(sum(pg_table_size(oid)), 0)::float8 as bytes from pg_class where oid = any($1)';
 const WITH_OUTPUT =
   'Import with --output FILE instead, and create a cluster from that file with quorate restore --dir';
 
 /** One run of the command. */
 interface Run {
   readonly input: CommandInput;
-  readonly url: string;
+  readonly source: ConnectionParameters;
   readonly choices: Choices;
   readonly notes: Findings;
   readonly progress: RestoreProgress;
@@ -57,9 +58,10 @@ export async function importFromPostgres(given: CommandInput, url: string): Prom
     if (other !== undefined) throw new UsageError(`--${other} cannot be used with --print-schema`);
   } else given.exactArguments(2, 'specify the database to fill, and then the URL');
   const choices = new Choices(given);
+  const source = new ConnectionParameters(url);
   const input = isSchema ? given : await withDevelopmentNode(given);
   const progress = new RestoreProgress();
-  const run = { input, url, choices, notes: new Findings(), progress };
+  const run = { input, source, choices, notes: new Findings(), progress };
   try {
     await (isSchema ? printSchema(run) : importRows(run));
     for (const note of run.notes.asNotes()) progress.warn(note);
@@ -88,9 +90,23 @@ function stoppableStep<T>(step: (signal: AbortSignal) => Promise<T>): Promise<T>
   );
 }
 
-async function printSchema({ url, choices, notes, progress }: Run): Promise<void> {
+function withSnapshot<T>(
+  { source, progress }: Run,
+  signal: AbortSignal,
+  use: (snapshot: Snapshot) => Promise<T>,
+): Promise<T> {
+  progress.phase = 'connecting to PostgreSQL';
+  return Snapshot.with(source, signal, (snapshot) => {
+    progress.warn(`the connection to PostgreSQL is ${snapshot.security}`);
+    progress.phase = 'locking the tables of PostgreSQL against schema changes';
+    return use(snapshot);
+  });
+}
+
+async function printSchema(run: Run): Promise<void> {
+  const { choices, notes, progress } = run;
   const script = await stoppableStep((signal) =>
-    Snapshot.with(url, signal, (snapshot) => baselineOf(snapshot, choices, notes)),
+    withSnapshot(run, signal, (snapshot) => baselineOf(snapshot, choices, notes)),
   );
   progress.close();
   writeData(script);
@@ -164,10 +180,8 @@ function fill(
   copy: EditableCopy,
   signal: AbortSignal,
 ): Promise<Filling> {
-  const { input, url, choices, notes, progress } = run;
-  progress.phase = 'connecting to PostgreSQL';
-  return Snapshot.with(url, signal, async (snapshot) => {
-    progress.phase = 'locking the tables of PostgreSQL against schema changes';
+  const { input, choices, notes, progress } = run;
+  return withSnapshot(run, signal, async (snapshot) => {
     const problems = new Findings();
     const tables = await readCatalog(snapshot, choices, problems, notes);
     const planning = { target: copy.sql, choices, replaces: input.has('replace'), problems, notes };
@@ -190,7 +204,7 @@ async function warnOfSize(
   database: ClusterDatabase,
   signal: AbortSignal,
 ): Promise<void> {
-  const oids = tables.map(({ oid }) => oid);
+  const oids = tables.flatMap(({ parts }) => parts);
   const [{ bytes }] = await snapshot.rows<{ bytes: number }>(SIZE, oids);
   const pages = Math.ceil(bytes / PAGE_SIZE_BYTES) + 1;
   if ((await sizeRefusalBy(database, { signal })?.(database.name, pages)) === undefined) return;

@@ -1,10 +1,13 @@
-import { codeOf, messageOf, onAbort } from '../../../common/base/index.ts';
-import { UsageError } from '../../../settings/index.ts';
-import { Client, DatabaseError, Query } from './driver.ts';
+import { onAbort } from '../../../common/base/index.ts';
+import {
+  type Connected,
+  type ConnectionParameters,
+  connect,
+  reasonOf,
+} from './connection/index.ts';
+import { type Client, DatabaseError, Query } from './driver.ts';
 import { ImportRefusal } from './findings.ts';
 
-const CONNECT_MS = 30_000;
-const KEEP_ALIVE_MS = 30_000;
 const VERSION_MIN = 12;
 
 /** A role or a database can set each of these. Unless `row_security` is off, a policy hides rows without an error. */
@@ -24,15 +27,15 @@ const SETTINGS = {
 };
 const SETTINGS_SINCE_17 = { transaction_timeout: 0 };
 
+/** A zone such as `UTC+2` or `+02:00` is west of Greenwich to PostgreSQL. So this writes a fixed offset as --time-zone reads it. */
 const SERVER = `
-  select current_setting('server_version_num')::int / 10000 as version, current_setting('TimeZone') as zone,
+  select current_setting('server_version_num')::int / 10000 as version,
+    case when current_setting('TimeZone') ~ '^[^/]*[0-9]$' and count(distinct extract(timezone from month)) = 1
+      then to_char(now(), 'TZH:TZM') else current_setting('TimeZone') end as zone,
     bool_and(extract(timezone from month) = 0) as "isUtc"
   from generate_series(now() - interval '1 year', now(), '1 month') as month`;
 
 const AS_TEXT = { rowMode: 'array', types: { getTypeParser: () => (text: string) => text } };
-
-/** An `@` after the host means that a password has a character that ends the host. Errors would then show part of it. */
-const UNESCAPED_PASSWORD = /^[^/]*\/\/[^/?#]*[/?#].*@/s;
 
 const NEEDED_RIGHTS =
   'The role must be able to read all rows and sequences, as after GRANT pg_read_all_data TO role, and ALTER ROLE role BYPASSRLS. To leave a table out, use --omit';
@@ -49,11 +52,14 @@ export interface Server {
 
 /** A connection to PostgreSQL, for one read-only transaction. Methods throw ImportRefusal, which never has the URL. */
 export class Snapshot {
+  /** Whether the connection is encrypted and verified, in words that continue "the connection is". */
+  readonly security: string;
   readonly #client: Client;
   /** Why the connection has ended. The driver tells later queries only that it has. */
   #loss: unknown;
 
-  private constructor(client: Client) {
+  private constructor({ client, encryption }: Connected) {
+    this.security = encryption.description;
     this.#client = client;
     client.on('error', (error) => {
       this.#loss ??= error;
@@ -62,18 +68,14 @@ export class Snapshot {
 
   /** Calls `use` with a new connection. The signal closes it, which ends whatever waits for it. */
   static async with<T>(
-    url: string,
+    parameters: ConnectionParameters,
     signal: AbortSignal,
     use: (snapshot: Snapshot) => Promise<T>,
   ): Promise<T> {
-    signal.throwIfAborted();
-    const client = clientOf(url);
-    const snapshot = new Snapshot(client);
+    const snapshot = new Snapshot(await connect(parameters, signal));
+    const client = snapshot.#client;
     const unlisten = onAbort(signal, () => client.connection.stream.destroy());
     try {
-      await client.connect().catch((error: unknown) => {
-        throw new ImportRefusal(`cannot connect to PostgreSQL: ${reasonOf(error)}`);
-      });
       return await use(snapshot);
     } finally {
       await client.end().finally(unlisten);
@@ -131,31 +133,4 @@ export class Snapshot {
     const remedy = cause.code === '42501' ? `. ${NEEDED_RIGHTS}` : '';
     return new ImportRefusal(`PostgreSQL reports: ${cause.message}${remedy}`);
   }
-}
-
-function clientOf(url: string): Client {
-  const invalid = new UsageError(
-    'the URL is not valid. In a name or password, write / as %2F, ? as %3F, # as %23 and @ as %40, or set PGPASSWORD instead',
-  );
-  if (UNESCAPED_PASSWORD.test(url)) throw invalid;
-  try {
-    return new Client({
-      connectionString: url,
-      fallback_application_name: 'quorate import',
-      connectionTimeoutMillis: CONNECT_MS,
-      keepAlive: true,
-      keepAliveInitialDelayMillis: KEEP_ALIVE_MS,
-    });
-  } catch (error) {
-    if (/^(?:Invalid URL|URI malformed)/.test(messageOf(error))) throw invalid;
-    throw new ImportRefusal(`cannot connect to PostgreSQL: ${reasonOf(error)}`);
-  }
-}
-
-/** If a host has several addresses, Node's error has only a code. */
-function reasonOf(error: unknown): string {
-  const message = messageOf(error);
-  if (message.includes('password must be a string'))
-    return 'the server asks for a password. Put it into the URL, PGPASSWORD or ~/.pgpass';
-  return message || codeOf(error);
 }

@@ -1,0 +1,2 @@
+export { type Connected, connect, reasonOf } from './connect.ts';
+export { ConnectionParameters } from './parameters.ts';
