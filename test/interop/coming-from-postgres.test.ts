@@ -15,7 +15,12 @@ const PAGE = readFileSync(new URL('../../docs/start/postgresql.md', import.meta.
 /** Returns the cells of the page's table whose first heading is `heading`, without the backquotes around code. */
 function tableOf(heading: string): string[][] {
   const table = PAGE.split('\n\n').find((block) => block.startsWith(`| ${heading} |`)) ?? '';
-  const cellsOf = (line: string): string[] => line.slice(2, -2).replaceAll('`', '').split(' | ');
+  const cellsOf = (line: string): string[] =>
+    line
+      .slice(2, -2)
+      .replaceAll('`', '')
+      .split(' | ')
+      .map((cell) => cell.replaceAll('\\|', '|'));
   return table.split('\n').slice(2).map(cellsOf);
 }
 
@@ -53,9 +58,10 @@ describe.skipIf(postgresProblem !== undefined)(
         `create database app template template0 locale_provider icu icu_locale 'en'`,
         'postgres',
       );
-      psql(`create table t (${COLUMNS.map(([name, type]) => `${name} ${type}`)});
+      psql(`create type priority as enum ('low', 'medium', 'high');
+        create table t (${COLUMNS.map(([name, type]) => `${name} ${type}`)});
         insert into t values ('Ada', 'a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11', true, '{"a": 1}',
-          '2099-01-01 12:00Z', '2099-01-01 12:00Z');
+          '2099-01-01 12:00Z', '2099-01-01 12:00Z', 'high');
         insert into t (name) values ('Bob')`);
       node = await startNode({ dir: join(root, 'node'), address: `127.0.0.1:${await freePort()}` });
       await node.ready();
@@ -77,6 +83,43 @@ describe.skipIf(postgresProblem !== undefined)(
       expect(await answerOf(statement)).toBe(here);
       expect(here).not.toBe(there);
       expect(await answerOf(replacement)).toBe(there === 'true' ? '1' : there);
+    });
+
+    const adviceFor = (sql: string): Promise<string> =>
+      answerOf(sql).catch(({ message }) => message);
+
+    test('the advice for date_trunc gives the same times, from strings and from numbers', async () => {
+      const advice = await adviceFor("select date_trunc('day', added) from t");
+      const [day, month, hour] = advice.match(/'%Y[^']*'/g) ?? [];
+      const [, ofNumber] = /pass (time .*)$/.exec(advice) ?? [];
+      const time = '2027-02-28T23:59:59.999+00:00';
+      for (const [unit, format] of Object.entries({ day, month, hour })) {
+        const there = psql(`select to_json(date_trunc('${unit}', '${time}'::timestamptz, 'UTC'))`);
+        const expected = new Date(JSON.parse(there)).toISOString();
+        expect(await answerOf(`select strftime(${format}, '${time}')`)).toBe(expected);
+        const number = ofNumber.replace('time', String(Date.parse(time)));
+        expect(await answerOf(`select strftime(${format}, ${number})`)).toBe(expected);
+      }
+    });
+
+    test('the advice for || with jsonb gives the same JSON, or says how it differs', async () => {
+      const advice = await adviceFor("select doc || '{}'::jsonb from t");
+      const [set, append, patch] = advice.match(/json_\w+\(a, (?:b|.*?\))\)/g) ?? [];
+      const there = (a: string, b: string) => JSON.parse(psql(`select '${a}'::jsonb || '${b}'`));
+      const here = async (call: string, a: string, b: string) =>
+        JSON.parse(
+          await answerOf(`select ${call} from (select '${a}' as a, '${b}' as b, '${b}' as value)`),
+        );
+      const object = '{"key":{"x":1},"other":true}';
+      for (const value of ['null', '"text"', 'false', '{"y":2}', '[1]']) {
+        expect(await here(set, object, value)).toEqual(there(object, `{"key":${value}}`));
+        expect(await here(append, '[0]', value)).toEqual(there('[0]', `[${value}]`));
+      }
+      const flat = '{"key":1,"new":"a"}';
+      expect(await here(patch, object, flat)).toEqual(there(object, flat));
+      expect(await here(patch, object, '{"key":{"y":2},"other":null}')).toEqual({
+        key: { x: 1, y: 2 },
+      });
     });
 
     test('SQLite ignores the cast in $1::type', async () => {

@@ -5,7 +5,11 @@ const NOW =
 const INTERVAL =
   "pass the time as a parameter, or replace now() - interval '1 day' with (strftime('%Y-%m-%dT%H:%M:%fZ', 'now', '-1 day')), which is an ISO string in UTC";
 const CAST =
-  'write CAST(value AS type) for ::, with the type INTEGER, REAL or TEXT. Leave out a cast to another type, such as date, uuid or jsonb';
+  'write CAST(value AS type) for ::, with the type INTEGER, REAL or TEXT. Leave out a cast to another type, such as date or uuid';
+const JSON_CAST =
+  "write json(value) for value::jsonb. Do not keep a || beside it, which would join strings and corrupt the JSON: set a key with json_set(a, '$.key', json(value)), or append to an array with json_insert(a, '$[#]', json(value)). json_patch(a, b) merges two objects, but unlike || it also merges nested objects, and removes the keys that are null in b";
+const DATE_TRUNC =
+  "for date_trunc('day', time), write strftime('%Y-%m-%dT00:00:00.000Z', time), which is an ISO string in UTC. The format for a month is '%Y-%m-01T00:00:00.000Z', and for an hour '%Y-%m-%dT%H:00:00.000Z'. If the column has milliseconds since 1970, pass time / 1000, 'unixepoch'";
 const ILIKE = "for a ILIKE b, write quorate_casefold(a) LIKE quorate_casefold(b) ESCAPE '\\'";
 const ROW_LOCK =
   'leave out FOR UPDATE or FOR SHARE, and read and write in one transaction: every transaction is serializable';
@@ -35,7 +39,12 @@ const OPENINGS: typeof PHRASES = [
   [['set', 'statement_timeout', '=', '0'], PG_DUMP_ADVICE],
 ];
 
-const MISSING_NOW = /^(?:no such function: now|unknown function: now\(\))$/i;
+const FUNCTIONS: ReadonlyMap<string, string> = new Map([
+  ['now', NOW],
+  ['date_trunc', DATE_TRUNC],
+]);
+
+const MISSING_FUNCTION = /^(?:no such|unknown) function: (\w+)(?:\(\))?$/;
 const SYNTAX_ERROR = /^unrecognized token: |: syntax error$/;
 
 /**
@@ -43,9 +52,10 @@ const SYNTAX_ERROR = /^unrecognized token: |: syntax error$/;
  * `before` is the statement up to the token at which SQLite has stopped, and `after` begins with that token.
  */
 export function postgresAdvice(message: string, before: string, after: string): string | undefined {
-  if (MISSING_NOW.test(message)) return NOW;
+  const missing = MISSING_FUNCTION.exec(message);
+  if (missing !== null) return FUNCTIONS.get(missing[1].toLowerCase());
   if (!SYNTAX_ERROR.test(message)) return undefined;
-  if (after.startsWith('::')) return CAST;
+  if (after.startsWith('::')) return /^::\s*jsonb?\b/i.test(after) ? JSON_CAST : CAST;
   const words = wordsOf(before + after);
   const at = words.findIndex(({ start }) => start >= before.length);
   if (at === 0) return OPENINGS.find(([tokens]) => isAt(words, 0, ...tokens))?.[1];
