@@ -104,7 +104,7 @@ describe.skipIf(postgresProblem !== undefined)(
 
     test('the advice for || with jsonb gives the same JSON, or says how it differs', async () => {
       const advice = await adviceFor("select doc || '{}'::jsonb from t");
-      const [set, append, patch] = advice.match(/json_\w+\(a, (?:b|.*?\))\)/g) ?? [];
+      const [set = '', append, patch] = advice.match(/json_\w+\(a, (?:b|.*?\))\)/g) ?? [];
       const there = (a: string, b: string) => JSON.parse(psql(`select '${a}'::jsonb || '${b}'`));
       const here = async (call: string, a: string, b: string) =>
         JSON.parse(

@@ -1,3 +1,4 @@
+import { foldCase } from './names.ts';
 import { isAt, wordsOf } from './words.ts';
 
 const NOW =
@@ -53,7 +54,7 @@ const SYNTAX_ERROR = /^unrecognized token: |: syntax error$/;
  */
 export function postgresAdvice(message: string, before: string, after: string): string | undefined {
   const missing = MISSING_FUNCTION.exec(message);
-  if (missing !== null) return FUNCTIONS.get(missing[1].toLowerCase());
+  if (missing !== null) return FUNCTIONS.get(foldCase(missing[1]));
   if (!SYNTAX_ERROR.test(message)) return undefined;
   if (after.startsWith('::')) return /^::\s*jsonb?\b/i.test(after) ? JSON_CAST : CAST;
   const words = wordsOf(before + after);

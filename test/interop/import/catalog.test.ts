@@ -96,7 +96,9 @@ describe.for([
         'create table reading (n int)',
       );
       expect((await run()).said).toMatch(/chunks.first: .* its rows into public.reading, .*--omit/);
-      expect((await run('--omit', 'chunks.*')).said).toContain('verified 1,000 rows in 1 table');
+      expect((await run('--omit', 'chunks.*')).said).toMatch(
+        /verified 1,000 rows in 1 table.*\n.*that were left out: reading/,
+      );
       expect(await values('select count(*) from reading')).toEqual([[1000]]);
     });
 

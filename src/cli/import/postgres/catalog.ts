@@ -158,7 +158,13 @@ export async function readCatalog(
   if (all.length === 0) problems.add('this database has no tables', 'PostgreSQL');
   const inheritance = await Inheritance.read(snapshot);
   const imported = new Set(tables.map(({ oid }) => oid));
-  return tables.map((table) => ({ ...table, ...inheritance.familyOf(table.oid, imported) }));
+  const omitted = new Set(all.map(({ oid }) => oid)).difference(imported);
+  return tables.map((table) => {
+    const family = inheritance.familyOf(table.oid, imported);
+    if (family.parts.some((oid) => omitted.has(oid)))
+      notes.add('also gets the rows of the inheriting tables that were left out', table.name);
+    return { ...table, ...family };
+  });
 }
 
 /** Prisma 7's adapter writes and reads `timestamptz` as the session's wall clock, and calls that UTC. Prisma 6 did not. */
