@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { INDEX, REPEATABLE } from '../../bench/everyday/substring-recipe.ts';
 import { blocks, samples } from '../../scripts/check/package/documented-samples.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
 import { DropInProject } from '../support/processes/drop-in-project.ts';
@@ -113,6 +114,48 @@ describe.skipIf(installed.code !== 0 && !interoperabilityRequired)('the page abo
     expect(await nodes[2].database('app').query('select text from Note')).toEqual(edited);
     await studio.stop('SIGINT');
   });
+
+  test.runIf(IS_FULL_RUN)(
+    'with tables.external, a migration keeps the index of substrings',
+    async () => {
+      const page = 'docs/build/substring-search.md';
+      const migrations = join(root, 'prisma/migrations');
+      const last = fs
+        .readdirSync(migrations)
+        .filter((name) => /^\d/.test(name))
+        .toSorted()
+        .at(-1);
+      const table =
+        'CREATE TABLE "document" ("id" TEXT NOT NULL PRIMARY KEY, "title" TEXT NOT NULL);';
+      fs.mkdirSync(join(migrations, `${last}_search`));
+      write(`prisma/migrations/${last}_search/migration.sql`, `${table}\n${INDEX}`);
+      write('prisma/migrations/document_search.repeatable.sql', REPEATABLE);
+      write('prisma.config.ts', blocks(page, 'ts')[0]);
+      const model = 'model document {\n id String @id\n title String\n views Int @default(0)\n}\n';
+      fs.appendFileSync(join(root, 'prisma/schema.prisma'), model);
+      // The WebAssembly engine can write a migration only if the earlier ones are applied.
+      await run('npx prisma migrate deploy; npx prisma migrate dev --name views');
+      const [path] = fs.globSync(join(migrations, '*_views/migration.sql'));
+      const sql = fs.readFileSync(path, 'utf8');
+      expect(sql).toContain('DROP TABLE "document";');
+      expect(sql).not.toContain('document_search');
+
+      fs.writeFileSync(path, `-- quorate: recreate=document\n${sql}`);
+      const [search] = blocks(page, 'js');
+      write(
+        'search.mjs',
+        `import { openDatabase } from 'quorate';
+      const db = await openDatabase({ name: 'app', migrations: 'prisma/migrations' });
+      await db.execute("INSERT INTO document (id, title) VALUES ('a', 'Un éclair'), ('b', 'Claire')");
+      ${search} await db.close();`,
+      );
+      const printed = await run('NODE_ENV=test node search.mjs');
+      expect(printed).toContain('Un éclair');
+      expect(printed).not.toContain('Claire');
+      // Prisma has recorded the checksum of the original.
+      fs.writeFileSync(path, sql);
+    },
+  );
 
   test("Prisma's shadow database cannot replay an index on quorate_casefold", async () => {
     const folder = 'prisma/migrations/29990101000000_unique_text';

@@ -11,8 +11,11 @@ const HEADING_OR_CODE = /^(#+) (.*)$|^```(\w*)\n([\s\S]*?)^```/gm;
 const PACKAGE =
   /from '(?!node:)(@[\w-]+\/[\w.-]+|[\w-][\w.-]*)(?:\/[^']*)?'|^import '([^.'][^']*)'/gm;
 
-/** Samples that other tests run: `runFirstHour`, and statement-channel.test.ts and production.test.ts in test/process. */
-const TESTED_ELSEWHERE = ['first-hour', 'tracing', 'production'];
+/**
+ * Samples that other tests run: `runFirstHour`, statement-channel.test.ts and production.test.ts in test/process, and
+ * substring-search.test.ts and prisma-workflow.test.ts in test/interop.
+ */
+const TESTED_ELSEWHERE = ['first-hour', 'tracing', 'production', 'substring-search'];
 
 /** Packages of the samples, in the versions that the pages name. */
 const VERSIONS = {
