@@ -7,7 +7,7 @@ export const FIRST_SEED_WITH_STATISTICS = 16_000_000;
 const TINY = {
   analyzedPages: [1],
   analyzedRows: [1, 5],
-  analysisDelayMs: [20, 200, 1_000],
+  analysisDelayMs: [250, 1_000],
   analysisMs: [0, 10_000],
 } as const satisfies Partial<Record<ThresholdName, readonly number[]>>;
 

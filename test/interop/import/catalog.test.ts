@@ -268,7 +268,8 @@ describe.for([
       expect(await values('select * from t')).toEqual([[70, 2, 'ab  ', 140, 7]]);
       expect(await values('select * from child')).toEqual([[5, null, null, 10]]);
       expect(await values('select count(*) from audit')).toEqual([[0]]);
-      expect(await values("select stat from sqlite_stat1 where idx = 'by_t'")).toEqual([['2 2']]);
+      // A database of small tables gets no statistics.
+      expect(await values("select 1 from sqlite_schema where name = 'sqlite_stat1'")).toEqual([]);
       expect(
         await values(
           "select name, sql from sqlite_schema where name not glob 'sqlite_stat*' order by name",
