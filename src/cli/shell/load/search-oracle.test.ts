@@ -112,18 +112,25 @@ test.skipIf(!hasSqlite3).each(seedsOr(12, 1))(
   },
 );
 
-test.skipIf(!hasSqlite3).each([
-  ['.dump', 'banana|c\n'],
-  ['.dump --preserve-rowids', 'banana|b\ncherry|c\n'],
-])('after %s, a join by rowid finds the same rows as in sqlite3', async (command, text) => {
-  const dump = sqlite3(`CREATE TABLE post(id TEXT PRIMARY KEY, body);
+describe.skipIf(!hasSqlite3)('a virtual table that only a query joins by rowid', () => {
+  const SOURCE = `CREATE TABLE post(id TEXT PRIMARY KEY, body);
     INSERT INTO post VALUES('a', 'apple'), ('b', 'banana'), ('c', 'cherry');
     DELETE FROM post WHERE id = 'a';
     CREATE VIRTUAL TABLE own USING fts5(body);
-    INSERT INTO own(rowid, body) SELECT rowid, body FROM post;\n${command}`);
-  expect(sqlite3(`${dump}PRAGMA writable_schema=RESET;${searchIn('own')}`)).toBe(text);
-  const loaded = await world.run(`renumbered-${command.length}`, dump + searchIn('own'));
-  expect(loaded).toEqual({ text, error: '' });
+    INSERT INTO own(rowid, body) SELECT rowid, body FROM post;\n`;
+
+  test('finds the rows of the source, if the dump has kept the rowids', async () => {
+    const dump = sqlite3(`${SOURCE}.dump --preserve-rowids`);
+    const expected = { text: sqlite3(SOURCE + searchIn('own')), error: '' };
+    expect(await world.run('joined-kept', dump + searchIn('own'))).toEqual(expected);
+  });
+
+  // Such a dump has lost the numbers, and nothing in it shows that a query will join by them.
+  test('finds the rows that sqlite3 finds after loading the same dump, if it has not', async () => {
+    const dump = sqlite3(`${SOURCE}.dump`);
+    const text = sqlite3(`${dump}PRAGMA writable_schema=RESET;${searchIn('own')}`);
+    expect(await world.run('joined-lost', dump + searchIn('own'))).toEqual({ text, error: '' });
+  });
 });
 
 describe.skipIf(!hasSqlite3)('a virtual table that a trigger fills', () => {
