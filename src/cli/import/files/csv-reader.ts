@@ -33,8 +33,8 @@ const UTF16 = /\0[^\0]\0/;
 class PlainQuote extends Error {}
 
 /**
- * Turns the pieces of a CSV file into rows with line numbers. `csv-parse` reads whatever has quotes. Without quotes, a
- * piece only has to be split, which takes a fifth of the time.
+ * Turns the pieces of a CSV file into rows with line numbers, with `csv-parse`. Its stream would hold back the last row
+ * of a pipe that pauses, so it gets the complete lines of each piece instead.
  *
  * Many exporters never quote, so a value may begin with a quote: `"Shaft" in Africa`. The first cell that begins with one
  * decides whether the quotes of the file enclose cells or are data. A file that uses them in both ways is refused.
@@ -92,11 +92,8 @@ export class CsvReader {
     this.#lineEnd ??= CR_FIRST.test(isLast ? text : text.replace(/\r$/, '')) ? '\r' : '\n';
     this.#refuseUtf16(text);
     const end = isLast ? text.length : text.lastIndexOf(this.#lineEnd) + 1;
-    const lines = text.slice(0, end);
     this.#rest = text.slice(end);
-    const areData = this.#format.hasPlainQuotes === true || this.hasFoundPlainQuotes;
-    if (areData || !lines.includes('"')) this.#split(lines);
-    else this.#parseQuotes(Buffer.from(lines), isLast);
+    this.#parseLines(Buffer.from(text.slice(0, end)), isLast);
   }
 
   #refuseUtf16(text: string): void {
@@ -109,18 +106,6 @@ export class CsvReader {
     );
   }
 
-  #split(text: string): void {
-    const { separator, isPadded } = this.#format;
-    const lines = text.split(this.#lineEnd === '\r' ? '\r' : /\r?\n/);
-    if (lines.at(-1) === '') lines.pop();
-    for (const line of lines) {
-      const split = line.split(separator);
-      const cells = isPadded ? split.map((cell) => cell.trimStart()) : split;
-      if (this.hasFoundPlainQuotes) this.#refuseEnclosed(cells);
-      this.#rows.push({ line: this.#line++, cells, hasQuotes: false });
-    }
-  }
-
   #refuseEnclosed(cells: readonly string[]): void {
     const index = cells.findIndex((cell) => ENCLOSED.test(cell));
     if (index < 0) return;
@@ -130,10 +115,19 @@ export class CsvReader {
     );
   }
 
-  #parseQuotes(bytes: Buffer, isLast: boolean): void {
+  #parseLines(bytes: Buffer, isLast: boolean): void {
+    const areData = this.#format.hasPlainQuotes === true || this.hasFoundPlainQuotes;
     let parsedBytes = 0;
     let lines = 1;
     let hasQuotes = false;
+    const noteQuotes = (cell: string, field: InfoField): CsvCell => {
+      if (!field.quoting) return cell;
+      this.#checkQuoted(cell, field, bytes);
+      hasQuotes = true;
+      // The library's own count takes a CR LF within quotes for two lines.
+      lines += this.#linesIn(cell);
+      return cell === '' ? EMPTY_STRING : cell;
+    };
     try {
       parse(bytes, {
         delimiter: this.#format.separator,
@@ -141,15 +135,11 @@ export class CsvReader {
         ltrim: this.#format.isPadded === true,
         relax_column_count: true,
         relax_quotes: true,
-        cast: (cell, field): CsvCell => {
-          if (!field.quoting) return cell;
-          this.#checkQuoted(cell, field, bytes);
-          hasQuotes = true;
-          // The library's own count takes a CR LF within quotes for two lines.
-          lines += this.#linesIn(cell);
-          return cell === '' ? EMPTY_STRING : cell;
-        },
+        quote: areData ? null : '"',
+        // For this callback, the library describes each cell, which takes longer than reading it.
+        cast: !areData && bytes.includes('"') && noteQuotes,
         on_record: (cells, record) => {
+          if (this.hasFoundPlainQuotes) this.#refuseEnclosed(cells);
           this.#rows.push({ line: this.#line, cells, hasQuotes });
           this.#line += lines;
           parsedBytes = record.bytes;
@@ -159,10 +149,10 @@ export class CsvReader {
         },
       });
     } catch (error) {
-      const unparsed = bytes.toString('utf8', parsedBytes);
-      if (error instanceof PlainQuote) this.#split(unparsed);
+      const unparsed = bytes.subarray(parsedBytes);
+      if (error instanceof PlainQuote) this.#parseLines(unparsed, isLast);
       else if (!(error instanceof CsvError && error.code === 'CSV_QUOTE_NOT_CLOSED')) throw error;
-      else if (!isLast) this.#rest = unparsed + this.#rest;
+      else if (!isLast) this.#rest = unparsed.toString() + this.#rest;
       else {
         const why = `a cell begins with a quote, but has no closing quote. ${NO_QUOTES}`;
         throw this.#syntaxError(Number(error.index), why);
