@@ -30,7 +30,10 @@ test.skipIf(missing !== undefined && !interoperabilityRequired)(
     // The conflict is in a later statement of the batch, which is then sent again row by row.
     await shell('CREATE TABLE late(n INTEGER UNIQUE ON CONFLICT IGNORE, s TEXT)');
     writeFileSync(path, `n,s\n${',a\n'.repeat(1_000)}1,b\n1,c\n`);
-    expect(await shell(`.import "${path}" late`)).toBe('');
+    expect(await shell(`.import -v "${path}" late`)).toMatch(/skipped 1 row .*\n1001 rows$/);
     expect(await shell('SELECT count(*), max(s) FROM late')).toBe('1001|b');
+    writeFileSync(path, '{"n": 1, "s": "d"}');
+    expect(await shell(`.import --on-conflict update "${path}" late`)).toBe('');
+    expect(await shell('SELECT count(*), max(s) FROM late')).toBe('1001|d');
   },
 );

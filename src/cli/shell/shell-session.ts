@@ -1,4 +1,4 @@
-import type { DatabaseConnection } from '../../client/index.ts';
+import { concernsConnection, type DatabaseConnection, leavesState } from '../../client/index.ts';
 import { QuorateError } from '../../common/base/index.ts';
 import type { ClusterDatabase } from '../../migrations/index.ts';
 import { UsageError } from '../../settings/index.ts';
@@ -24,6 +24,7 @@ export class ShellSession {
   /** Aborts the running statement on Ctrl-C. On a terminal, it is replaced for each line that the user types. */
   signal: AbortSignal | undefined;
   #connection: DatabaseConnection | undefined;
+  #hasState = false;
 
   constructor(source: ShellSession['source'], output: Output, encoding: string | undefined) {
     this.source = source;
@@ -50,6 +51,24 @@ export class ShellSession {
     return this.#connection;
   }
 
+  /** Whether the connection has settings or temporary objects, which a new one would lack. */
+  get hasState(): boolean {
+    return this.#hasState;
+  }
+
+  /** Replaces a connection that was lost. */
+  async reconnect(): Promise<DatabaseConnection> {
+    await this.#dropConnection();
+    this.#connection = await this.database.connection({ signal: this.signal });
+    return this.#connection;
+  }
+
+  async #dropConnection(): Promise<void> {
+    await this.#connection?.close();
+    this.#connection = undefined;
+    this.#hasState = false;
+  }
+
   /** Like `connection`, for commands that work on a backup too. */
   async reader(): Promise<RowReader> {
     return this.source instanceof BackupConnection ? this.source : await this.connection();
@@ -70,12 +89,10 @@ export class ShellSession {
     const connection = await this.connection();
     try {
       await checkDrop(connection, sql);
+      this.#hasState ||= leavesState(sql) && concernsConnection(sql);
       return await connection.execute(sql, [], this.#options);
     } catch (error) {
-      if (isConnectionGone(error)) {
-        await connection.close();
-        this.#connection = undefined;
-      }
+      if (isConnectionGone(error)) await this.#dropConnection();
       throw error;
     }
   }

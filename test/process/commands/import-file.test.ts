@@ -7,7 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../../src/app/index.ts';
+import { IS_FULL_RUN } from '../../support/full-run.ts';
 import { PROGRAM, Program, quorate, startProgram } from '../../support/processes/program.ts';
+import { startThreeProcesses } from '../../support/processes/three-processes.ts';
 import { directoryForFile } from '../../support/temporary-directory.ts';
 
 /* `quorate import FILE` against a node in a process of its own. */
@@ -32,7 +34,11 @@ async function open(database: string): Promise<ReturnType<typeof connect>> {
 
 /** Starts an import whose rows the test writes to its standard input. */
 function importing(database: string, ...options: readonly string[]) {
-  const args = [PROGRAM, 'import', '-s', address, database, '-', '--table', 't', ...options];
+  return importingAt(address, database, ...options);
+}
+
+function importingAt(servers: string, database: string, ...options: readonly string[]) {
+  const args = [PROGRAM, 'import', '-s', servers, database, '-', '--table', 't', ...options];
   const child = spawn(process.execPath, args);
   onTestFinished(() => void child.kill('SIGKILL'));
   let said = '';
@@ -94,6 +100,37 @@ test('Ctrl-C stops an import that waits for rows, and says where to continue', a
   expect(await ended).toEqual({ code: 130, said });
   await db.execute('INSERT INTO t VALUES (2)');
   expect(await count()).toBe(21);
+});
+
+test.runIf(IS_FULL_RUN)(
+  '--batch stores each row once, although the leader is killed within a batch',
+  async () => {
+    const nodes = await startThreeProcesses(join(root, 'three'));
+    const servers = nodes.map((node) => node.address);
+    const db = connect({ servers, database: 'app' });
+    onTestFinished(() => db.close());
+    await db.execute('CREATE TABLE t(n INTEGER)');
+    const numbers = Array.from({ length: 5_000 }, (_, i) => i);
+    const stored = async () => (await db.query('SELECT n FROM t ORDER BY rowid')).map(({ n }) => n);
+    const { child, ended } = importingAt(servers.join(), 'app', '--batch', '1000');
+    child.stdin.write(`n\n${numbers.slice(0, 2_500).join('\n')}\n`);
+    await expect.poll(async () => (await stored()).length, { timeout: 60_000 }).toBe(2_000);
+    const leader = await db.cluster.leader();
+    await nodes[servers.indexOf(String(leader?.address))].stop('SIGKILL');
+    child.stdin.end(numbers.slice(2_500).join('\n'));
+    expect(await ended).toMatchObject({
+      code: 0,
+      said: expect.stringContaining('imported 5,000 rows'),
+    });
+    expect(await stored()).toEqual(numbers);
+  },
+);
+
+test('a late key in a pipe is refused for a new table, and not put into a similar column', async () => {
+  const { child, ended } = importing('late-key');
+  child.stdin.end(`${'{"type": 1}\n'.repeat(1_000)}{"_type": 2}\n`);
+  const said = expect.stringMatching(/line 1001: the JSON key "_type" .*Save the input to a file/);
+  expect(await ended).toEqual({ code: 1, said });
 });
 
 test('a pipe that shows too late that its empty cells are NULL is refused', async () => {

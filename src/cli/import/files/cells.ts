@@ -1,4 +1,4 @@
-/* Adds the notations of files to the conversion in `../values`: NULL, decimal commas, and words for booleans. */
+/* Adds the notations of files to the conversion in `../values`: NULL, decimal commas, days, JSON's types, and words for booleans. */
 import type { Value } from '../../../common/base/index.ts';
 import { foldCase } from '../../../common/sql/index.ts';
 import {
@@ -14,10 +14,11 @@ import {
 import { parseBlobLiteral } from '../values/literals.ts';
 import { exactNumber, looksLikeNumber } from '../values/numbers.ts';
 import { looksLikeTime } from '../values/times.ts';
-import { refuse } from '../values/types.ts';
+import { refuse, unchanged } from '../values/types.ts';
 import type { TableColumn } from './columns.ts';
+import { withDateFormat } from './date-format.ts';
 import type { FileImport } from './options.ts';
-import { type Cell, EMPTY_STRING } from './rows.ts';
+import { type Cell, EMPTY_STRING, type FileRows, type JsonValue } from './rows.ts';
 
 /** Throws ValueRefusal. */
 export type CellConverter = (cell: Cell) => Value;
@@ -44,22 +45,35 @@ const DECIMAL_COMMA =
 const THOUSANDS = /^\s*[-+]?[1-9]\d{0,2}\.\d{3}\s*$/;
 /** Most cells of an integer column are like this, and need none of the checks below. */
 const SHORT_INTEGER = /^\d{1,15}$/;
+const JSON_FLOAT = /^-?(?:\d+[.eE]|Infinity)/;
+/** So many digits tell all doubles apart. */
+const DOUBLE_DIGITS = 17;
 
+/** Whether the cells of a column are read as times or days. */
+export function takesTimes({ type }: TableColumn, store: Format | undefined): boolean {
+  return ['instant', 'date'].includes(fileSource(type, store).kind);
+}
+
+/** With `hasTypes`, the converter returns each integer as a bigint, so that a number stands for a float. */
 export function cellConverter(
-  { type, storedTimes }: TableColumn,
+  column: TableColumn,
   store: Format | undefined,
-  file: FileImport,
+  file: FileImport & Pick<FileRows, 'hasTypes'>,
   count: Count,
 ): CellConverter | OpenChoice {
+  const { type, storedTimes } = column;
   const source = { ...fileSource(type, store), storedTimes };
   const convert = converterFor(source, type, store, file, count);
   if (typeof convert !== 'function') return convert;
   const { kind } = source;
-  const { nullText } = file;
+  const { nullText, hasTypes } = file;
   const holdsStrings = kind === 'text' || kind === 'any';
   const empty = kind === 'text' && affinityOf(type) === 'text' && nullText !== '' ? '' : null;
-  const fromText = textConverter(convert, kind, file.hasDecimalComma);
-  return (cell) => {
+  let fromText = textConverter(convert, kind, file.hasDecimalComma);
+  if (takesTimes(column, store)) fromText = withDateFormat(convert, file.dateFormat);
+  // Nothing says that a column without a type holds blobs, so a string such as X'FF' stays one.
+  else if (hasTypes && kind === 'any' && affinityOf(type) === 'blob') fromText = unchanged;
+  const convertCell: CellConverter = (cell) => {
     if (typeof cell === 'string') {
       if (cell === '') return empty;
       return cell === nullText ? null : fromText(cell);
@@ -67,6 +81,28 @@ export function cellConverter(
     if (cell === EMPTY_STRING) return holdsStrings ? '' : null;
     return cell === null ? null : fromJson(cell.json, kind, convert);
   };
+  if (!hasTypes) return convertCell;
+  return (cell) => {
+    if (kind === 'any' && isJsonFloat(cell)) return floatOf(cell.json, count);
+    const value = convertCell(cell);
+    return kind !== 'float' && Number.isSafeInteger(value) ? BigInt(Number(value)) : value;
+  };
+}
+
+function isJsonFloat(cell: Cell): cell is JsonValue {
+  return typeof cell === 'object' && cell !== null && JSON_FLOAT.test(cell.json);
+}
+
+/** Takes the nearest double, as SQLite's JSON functions do: `sqlite3 -json` prints 0.1 with 20 digits. */
+function floatOf(json: string, count: Count): number {
+  if (json.length > DOUBLE_DIGITS && digitsOf(json).length > DOUBLE_DIGITS)
+    count('rounded to the nearest double');
+  return Number(json);
+}
+
+/** Returns the significant digits of a number. */
+function digitsOf(json: string): string {
+  return /[1-9](?:\d*[1-9])?/.exec(json.replace(/e.*|\./gi, ''))?.[0] ?? '';
 }
 
 function textConverter(convert: Converter, kind: Kind, hasDecimalComma: boolean): Converter {

@@ -19,13 +19,13 @@ export function combined(inserts: readonly Insert[]): CombinedInsert[] {
   const statements: CombinedInsert[] = [];
   for (let next = 0; next < inserts.length;) {
     const first = next;
-    const { shape, line } = inserts[first];
+    const { shape, line, parameters } = inserts[first];
     const values: Value[] = [];
     while (inserts[next]?.shape === shape && next - first < rowsMax(shape.fields.length))
       for (const value of inserts[next++].parameters.values) values.push(value);
     statements.push({
       sql: shape.sqlFor(next - first),
-      parameters: { kind: 'positional', values },
+      parameters: { ...parameters, values },
       firstLine: line,
       lastLine: inserts[next - 1].line,
     });

@@ -1,8 +1,18 @@
 /* Decides the separator, the header and the order of the columns of a CSV file, or refuses the file as ambiguous. */
 import { QuorateError } from '../../../common/base/index.ts';
-import { columnNamed, namesOf, newColumnsOf, type TableColumn } from './columns.ts';
-import { type CsvRow, filledCells, isEmptyRow, textOf } from './csv-reader.ts';
+import { UsageError } from '../../../settings/index.ts';
+import { namesOf, type TableColumn } from './columns.ts';
+import { type CsvRow, filledCells, isBlank, isEmptyRow, textOf } from './csv-reader.ts';
 import type { Sample, Samples } from './csv-samples.ts';
+import {
+  ColumnMatcher,
+  type FileName,
+  headerNames,
+  labelOf,
+  newColumnsOf,
+  refuseUnusedOmissions,
+} from './names.ts';
+import type { FileImport } from './options.ts';
 import { counted } from './rows.ts';
 
 export interface Layout {
@@ -21,6 +31,7 @@ interface Candidate {
   readonly sample: Sample;
   readonly index: number;
   readonly row: CsvRow;
+  readonly names: readonly FileName[];
   readonly columns: readonly TableColumn[];
   /** The cells that name no column, or one that another cell has named. */
   readonly unknown: readonly string[];
@@ -40,25 +51,29 @@ function widthOf(rows: readonly CsvRow[]): number {
   return Math.max(0, ...rows.map((row) => filledCells(row).length));
 }
 
-/** Matches a file with an existing table. `hasSkip` = the user has said where the data begins. Throws CSV_HEADER. */
+/** Matches a file with an existing table. Throws CSV_HEADER, or UsageError for a wrong --omit. */
 export function layoutForTable(
   { samples, skipped }: Samples,
   table: readonly TableColumn[],
-  hasSkip: boolean,
+  file: FileImport,
 ): Layout {
+  const hasSkip = file.skip !== undefined;
   const mayHaveHeader = !hasSkip || skipped > 0;
   const candidates = (mayHaveHeader ? samples : [])
-    .flatMap((sample) => candidatesIn(sample, table, skipped))
+    .flatMap((sample) => candidatesIn(sample, table, file, skipped))
     .sort((a, b) => b.columns.length - a.columns.length || b.row.cells.length - a.row.cells.length);
   const header = candidates.find((each) => isHeader(each, skipped));
   if (header !== undefined) {
-    const { sample, index, row, columns } = header;
-    const titleRows = sample.rows.slice(skipped, index).filter((each) => !isEmptyRow(each)).length;
+    const { sample, index, row, names, columns } = header;
+    refuseUnusedOmissions(file, names, table);
+    const titleRows = titleOf(header, skipped).length;
     return { sample, columns, header: row, leadingRows: Math.max(skipped, index + 1), titleRows };
   }
   const hasData = samples.some((sample) => dataOf(sample, skipped).length > 0);
   if (hasData && !hasSkip) throw noHeader(candidates, table);
-  const stored = table.filter(({ isGenerated }) => !isGenerated);
+  if (hasData && file.omitted.length > 0)
+    throw new UsageError('--omit needs a header that names the columns, but the file has none');
+  const stored = table.filter(({ isIgnored }) => !isIgnored);
   const sample = sampleByWidth(samples, skipped, [stored.length, table.length]);
   // An export of `SELECT *` includes the generated columns, but other exports do not.
   const columns = widthOf(dataOf(sample, skipped)) > stored.length ? table : stored;
@@ -66,18 +81,37 @@ export function layoutForTable(
 }
 
 /** Returns the rows that could be the header: the last skipped one, or any behind it. */
-function candidatesIn(sample: Sample, table: readonly TableColumn[], skipped: number): Candidate[] {
+function candidatesIn(
+  sample: Sample,
+  table: readonly TableColumn[],
+  file: FileImport,
+  skipped: number,
+): Candidate[] {
   return sample.rows.flatMap((row, index) => {
     if (index < skipped - 1 || isEmptyRow(row)) return [];
-    const columns: TableColumn[] = [];
-    const unknown: string[] = [];
-    for (const name of filledCells(row)) {
-      const column = columnNamed(table, name);
-      if (column === undefined || columns.includes(column)) unknown.push(name);
-      else columns.push(column);
-    }
-    return { sample, index, row, columns, unknown };
+    const names = headerNames(row.cells.map(textOf));
+    const matcher = new ColumnMatcher(table, file);
+    const found = names.map((name) => matcher.columnOf(name));
+    // Spreadsheets write empty cells at the end. They count only as far as the table has columns for them.
+    let width = filledCells(row).length;
+    while (found[width] !== undefined) width++;
+    const columns = found.slice(0, width).filter((column) => column !== undefined);
+    const unknown = names.slice(0, width).filter((_name, i) => found[i] === undefined);
+    return { sample, index, row, names, columns, unknown: unknown.map(labelOf) };
   });
+}
+
+/** Returns the rows above a header. Throws CSV_HEADER if one may be data, as after `sort` has moved the header down. */
+function titleOf({ sample, index, row, columns }: Candidate, skipped: number): CsvRow[] {
+  const title = sample.rows.slice(skipped, index).filter((each) => !isEmptyRow(each));
+  // A spreadsheet pads a title with empty cells.
+  const mayBeData = ({ cells }: CsvRow): boolean =>
+    cells.length >= columns.length && cells.filter((cell) => !isBlank(cell)).length > 1;
+  const data = title.find(mayBeData);
+  if (data === undefined) return title;
+  throw ambiguous(
+    `line ${data.line} is above the header in line ${row.line}, but has enough cells to be data. Move the header to the top, or pass --skip ${index} if all rows above it are a title`,
+  );
 }
 
 /** A single name below other rows may just as well be a value, as in a list of words. */
@@ -93,7 +127,7 @@ function noHeader(candidates: readonly Candidate[], table: readonly TableColumn[
     candidates.find((each) => isNear || each.row.line === firstLine) ?? candidates[0];
   const names = unknown.slice(0, SHOWN_NAMES).map((name) => JSON.stringify(name.slice(0, 40)));
   return ambiguous(
-    `line ${row.line} is not a header of this table, because ${names.join(', ')} cannot be matched to its columns (${namesOf(table)}). Correct the header, add the columns to the table, or name another separator with --separator. To import the cells in the order of the columns, pass --skip ${index + 1} if that line is a header, or --skip 0 if the file has none`,
+    `line ${row.line} is not a header of this table, because ${names.join(', ')} cannot be matched to its columns (${namesOf(table)}). Correct the header, add the columns to the table, leave them out with --omit NAME, or name another separator with --separator. To import the cells in the order of the columns, pass --skip ${index + 1} if that line is a header, or --skip 0 if the file has none`,
   );
 }
 
@@ -135,12 +169,12 @@ function onlyOne(samples: readonly Sample[], from: number): Sample | undefined {
 }
 
 /** Takes the columns of a new table from the first row. Throws CSV_HEADER if that may be a title, or is data. */
-export function layoutForNewTable({ samples, skipped }: Samples, hasHeader: boolean): Layout {
+export function layoutForNewTable({ samples, skipped }: Samples, file: FileImport): Layout {
   const sample = sampleByFirstRow(samples, skipped);
   const [header, ...rows] = dataOf(sample, skipped);
   if (header === undefined)
     throw sample.error ?? ambiguous('line 1: the file has neither a header nor any rows');
-  if (!hasHeader) {
+  if (file.skip === 0) {
     throw ambiguous(
       `line ${header.line} would name the columns of a new table, but --skip 0 says that it is data. Create the table first, or leave out --skip 0 if that line is a header`,
     );
@@ -164,7 +198,9 @@ export function layoutForNewTable({ samples, skipped }: Samples, hasHeader: bool
   const rival = splitsMost(sample) ? undefined : samples.find(splitsMost);
   if (rival !== undefined)
     refuseTitle(widthOf(dataOf(rival, leadingRows)), 'pass --csv or --separator');
-  const columns = newColumnsOf(header.cells.slice(0, width).map(textOf), 'TEXT');
+  const names = headerNames(header.cells.slice(0, width).map(textOf));
+  refuseUnusedOmissions(file, names, []);
+  const columns = newColumnsOf(names, 'TEXT', file);
   return { sample, columns, header, leadingRows, titleRows: 0 };
 }
 

@@ -17,9 +17,7 @@ export async function openCsv(
 ): Promise<FileRows> {
   const samples = await samplesOf(text, file);
   const isNew = table.length === 0;
-  const layout = isNew
-    ? layoutForNewTable(samples, file.skip !== 0)
-    : layoutForTable(samples, table, file.skip !== undefined);
+  const layout = isNew ? layoutForNewTable(samples, file) : layoutForTable(samples, table, file);
   const rows = new CsvRows(text, file, layout, isNew);
   if (text.canReread) await rows.lookAhead();
   return rows;
@@ -28,6 +26,8 @@ export async function openCsv(
 /** Drops the rows that are no data, and checks the width of the others. */
 class CsvRows implements FileRows {
   readonly newColumns: readonly TableColumn[] | undefined;
+  readonly columns: readonly TableColumn[];
+  readonly hasTypes = false;
   readonly #text: FileText;
   readonly #file: FileImport;
   readonly #layout: Layout;
@@ -46,7 +46,8 @@ class CsvRows implements FileRows {
     this.#layout = layout;
     this.#emptyCells = new EmptyCells(file, layout);
     this.#backslashes = new BackslashCheck(file, layout);
-    this.newColumns = isNew ? layout.columns : undefined;
+    this.columns = layout.columns;
+    this.newColumns = isNew ? layout.columns.filter(({ isIgnored }) => !isIgnored) : undefined;
   }
 
   get infersNulls(): boolean {

@@ -10,7 +10,8 @@ import {
 } from '../../loading/missing-references.ts';
 import { unreadable } from '../../terminal/output.ts';
 import type { ProgressLine } from '../../terminal/progress-line.ts';
-import { columnsOf, creationOf, type TableColumn } from './columns.ts';
+import { columnsOf, creationOf, isView, type TableColumn } from './columns.ts';
+import { requireKey } from './conflicts.ts';
 import { openCsv } from './csv-rows.ts';
 import { danglingRow } from './dangling-row.ts';
 import { FileText } from './file-text.ts';
@@ -18,15 +19,19 @@ import { type Insert, Inserts } from './inserts.ts';
 import { isJson, openJson } from './json-rows.ts';
 import { type FileImport, nameOf, STANDARD_INPUT } from './options.ts';
 import { counted, type FileRows } from './rows.ts';
-import { ImportTransactions } from './transactions.ts';
+import { type ImportTarget, ImportTransactions } from './transactions.ts';
 
 /** The errors of a transaction that is too large, or too long for a token. */
 const TOO_MUCH = /\btransaction(?:TotalMs|Bytes)\b|\bsingleEntryBytes\b/;
 
-export interface ImportContext {
-  readonly connection: DatabaseConnection;
+export interface ImportContext extends ImportTarget {
   readonly progress: ProgressLine;
-  readonly signal: AbortSignal | undefined;
+}
+
+interface Imported {
+  readonly rows: number;
+  /** What the user should know besides. */
+  readonly notes: readonly string[];
 }
 
 /** A file that is matched with its table. */
@@ -37,19 +42,19 @@ interface Source {
 
 /**
  * Imports a CSV or JSON file, and creates its table if that is missing. Prints what it has skipped, and resolves to the
- * number of rows. Each error says what is stored of the file.
+ * number of rows that were inserted or updated. Each error says what is stored of the file.
  */
 export async function importFile(file: FileImport, context: ImportContext): Promise<number> {
-  const { connection, progress, signal } = context;
-  const transactions = new ImportTransactions(connection, file, signal);
+  const { progress, signal } = context;
+  const transactions = new ImportTransactions(file, context);
   const text = new FileText(file);
   const close = (): void => text.close();
   signal?.addEventListener('abort', close);
   try {
-    const notes = await store(file, text, transactions, context).finally(() => progress.clear());
-    if (transactions.rows === 0) notes.push('the file contains no data rows');
+    const storing = store(file, text, transactions, context);
+    const { rows, notes } = await storing.finally(() => progress.clear());
     for (const note of notes) console.error(printable(`${nameOf(file)}: ${note}`));
-    return transactions.rows;
+    return rows;
   } catch (error) {
     await transactions.rollBack();
     const failure = withFile(error, file, signal);
@@ -60,21 +65,22 @@ export async function importFile(file: FileImport, context: ImportContext): Prom
   }
 }
 
-/** Resolves to the notes for the user. */
 async function store(
   file: FileImport,
   text: FileText,
   transactions: ImportTransactions,
-  { connection, progress, signal }: ImportContext,
-): Promise<string[]> {
+  { progress, signal }: ImportContext,
+): Promise<Imported> {
   // Reading begins at once, since a stream that nobody reads has no listener for its errors.
   if (PG_DUMP_TITLE.test(await text.head(1)))
     throw new UndecodableFile(`${nameOf(file)} is neither CSV nor JSON. ${PG_DUMP_ADVICE}`);
-  const table = await columnsOf(connection, file.table);
+  const table = await transactions.run((connection) => columnsOf(connection, file.table));
+  const hasNoCount = await transactions.run((connection) => isView(connection, file.table));
   const source = await open(file, text, table);
-  const { newColumns } = source.rows;
-  await transactions.begin();
-  if (newColumns !== undefined) await connection.execute(creationOf(file.table, newColumns));
+  const { columns, newColumns } = source.rows;
+  if (file.onConflict !== undefined)
+    await transactions.run((connection) => requireKey(connection, file.table, columns));
+  await transactions.begin(newColumns && creationOf(file.table, newColumns));
   try {
     await overlapped(converted(source), async (inserts) => {
       signal?.throwIfAborted();
@@ -87,10 +93,18 @@ async function store(
     if (source.rows.infersNulls && isNullRefused(error)) throw withNullRemedy(error);
     // Only a deferred key fails with SQLite's own error. The others have their line already.
     throw isForeignKeyViolation(error)
-      ? await withLine(error, file, text.canReread, table, connection)
+      ? await withLine(error, file, text.canReread, table, transactions.connection)
       : error;
   }
-  return [...source.rows.notes(), ...source.inserts.notes()];
+  const rows = hasNoCount ? transactions.rows : transactions.storedRows;
+  const notes = [...source.rows.notes(), ...source.inserts.notes()];
+  if (transactions.rows === 0) notes.push('the file contains no data rows');
+  if (rows < transactions.rows) {
+    const cause =
+      file.onConflict === undefined ? "the table's ON CONFLICT or a trigger" : '--on-conflict';
+    notes.push(`skipped ${counted(transactions.rows - rows, 'row')} because of ${cause}`);
+  }
+  return { rows, notes };
 }
 
 async function open(
@@ -100,7 +114,7 @@ async function open(
 ): Promise<Source> {
   const openRows = (await isJson(text, file)) ? openJson : openCsv;
   const rows = await openRows(text, file, table);
-  return { rows, inserts: new Inserts(file, rows.newColumns ?? table) };
+  return { rows, inserts: new Inserts(file, rows.newColumns ?? table, rows.hasTypes) };
 }
 
 async function* converted({ rows, inserts }: Source): AsyncGenerator<Insert[], void, undefined> {
@@ -169,7 +183,8 @@ function withFile(
   if (error instanceof UndecodableFile || error instanceof UsageError) return error;
   const place = /^(?:at )?line \d/.test(error.message) ? `${name} ` : `${name}: `;
   const remedy = TOO_MUCH.test(error.message) ? remedyForTooMuch(file) : '';
-  return new QuorateError(error.code, place + error.message + remedy, { outcome, cause: error });
+  const details = { outcome, retryable: error.retryable, cause: error };
+  return new QuorateError(error.code, place + error.message + remedy, details);
 }
 
 /** A batch stays open while it waits for rows, so no size of batch helps with a pipe that stalls. */

@@ -105,6 +105,9 @@ export class JsonReader {
   }
 
   #cellOf(json: string): Cell {
+    // Python writes these, and SQLite's JSON functions read them in the same way.
+    if (json === 'NaN') return null;
+    if (json === 'Infinity' || json === '-Infinity') return { json };
     const value = this.#parse(json);
     if (value === null) return null;
     if (typeof value === 'object') return { json: compactJson(json) };

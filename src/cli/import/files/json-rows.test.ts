@@ -33,7 +33,7 @@ test('numbers keep all their digits, also within a nested value', async () => {
 });
 
 test('keys match as a header does, and a missing one leaves the default', async () => {
-  const lines = '{"firstName": "Ann", "role": null}\n\n{"First Name": ""}\n{}\n';
+  const lines = '{"firstName": "Ann", "role": null}\n\n{"firstName": ""}\n{}\n';
   const text = "'Ann',NULL\n'','user'\nNULL,'user'\n";
   const columns = "first_name TEXT, role TEXT DEFAULT 'user'";
   expect(await load(lines, columns)).toEqual({ text, error: '' });
@@ -44,9 +44,37 @@ test('a new table has a column for each key, and keeps the types of the values',
   expect(await load(array)).toEqual({ text: "'007',1.5,NULL\n7,0,'[1]'\n", error: '' });
 });
 
+test('a column without a type keeps floats, integers and strings apart', async () => {
+  const values = [
+    '5.0',
+    '5',
+    '1E2',
+    '-0.0',
+    '0.10000000000000000555',
+    'NaN',
+    '-Infinity',
+    `"X'FF'"`,
+  ];
+  const { text } = await load(values.map((value) => `{"a": ${value}}\n`).join(''));
+  expect(text).toBe("5.0\n5\n100.0\n0.0\n0.1\nNULL\n-9e999\n'X''FF'''\n");
+  const typed = await load(`{"a": 5.0, "b": 5, "c": "X'FF'"}`, 'a INTEGER, b REAL, c BLOB');
+  expect(typed.text).toBe("5,5.0,x'ff'\n");
+});
+
+test('a late key gets a column of its own in a new table', async () => {
+  const lines = `${'{"type": 1}\n'.repeat(1_500)}{"_type": 2}\n`;
+  expect((await load(lines)).text.endsWith('1,NULL\nNULL,2\n')).toBe(true);
+});
+
+test('keys that differ in case find their columns in any order', async () => {
+  const { text } = await load('{"E": 1}\n{"E": 2, "e": 3}', 'e, E_2');
+  expect(text).toBe('NULL,1\n3,2\n');
+});
+
 test.each([
   ['{"m": 1}', 'line 2: the JSON key "m" cannot be matched'],
-  ['{"n": 1, "N": 2}', 'line 2: the JSON key "N" names the column n a second time'],
+  ['{"n": 1, "N": 2}', 'line 2: the JSON key "N" needs a column of its own'],
+  ['{"_n": 2}', 'line 2: the JSON key "_n" needs a column of its own, beside that of the key "n"'],
   ['{"n": "x"}', 'line 2, column n: "x" is not a number'],
   ['{"n": 92233720368547758070}', 'line 2, column n: "92233720368547758070" does not fit'],
   ['{"n": 1}', 'line 2: UNIQUE constraint failed'],

@@ -1,16 +1,25 @@
-import { BoundedCache, QuorateError } from '../../../common/base/index.ts';
-import { columnNamed, namesOf, newColumnsOf, type TableColumn } from './columns.ts';
+import { BoundedCache, QuorateError, shellCommand } from '../../../common/base/index.ts';
+import { namesOf, type TableColumn } from './columns.ts';
 import type { FileText } from './file-text.ts';
 import { JsonReader, type JsonRow } from './json-reader.ts';
+import {
+  ColumnMatcher,
+  type FileName,
+  idOf,
+  keyNames,
+  labelOf,
+  newColumnsOf,
+  refuseUnusedOmissions,
+} from './names.ts';
 import type { FileImport } from './options.ts';
-import type { FileRow, FileRows } from './rows.ts';
+import { counted, type FileRow, type FileRows } from './rows.ts';
 
 const JSON_NAME = /\.(?:json|jsonl|ndjson)(?:\.gz)?$/i;
 /** An object, alone or in an array, or an empty array. A CSV file would have enclosed such a cell in quotes. */
 const JSON_START = /^\s*(?:(?:\[\s*)?\{\s*"|\[\s*\]\s*$)/;
 const START_LENGTH = 16;
-/** A new table gets a column for each key of so many objects. */
-const SAMPLE_ROWS = 1000;
+/** A pipe cannot be read twice, so only the keys of so many objects are known beforehand. */
+const PIPE_SAMPLE_ROWS = 1000;
 const KEY_LISTS_MAX = 1000;
 
 export async function isJson(text: FileText, file: FileImport): Promise<boolean> {
@@ -24,16 +33,42 @@ async function* objectsIn(pieces: AsyncIterable<string>): AsyncGenerator<JsonRow
   reader.end();
 }
 
-/** The columns have no type, so that numbers stay numbers and strings stay strings. */
-async function newColumnsIn(text: FileText): Promise<TableColumn[]> {
-  const sample: JsonRow[] = [];
-  for await (const rows of objectsIn(text.peek())) {
-    sample.push(...rows.slice(0, SAMPLE_ROWS - sample.length));
-    if (sample.length === SAMPLE_ROWS) break;
+/** Returns a function that calls `compute` only for a list of keys that it has not met lately. */
+function byKeys<T extends object>(compute: (row: JsonRow) => T): (row: JsonRow) => T {
+  const known = new BoundedCache<string, T>(KEY_LISTS_MAX);
+  return (row) => {
+    const id = JSON.stringify(row.keys);
+    let value = known.get(id);
+    if (value === undefined) {
+      value = compute(row);
+      known.set(id, value);
+    }
+    return value;
+  };
+}
+
+/** Reads ahead, and returns the keys in the order in which they first appear. */
+async function keysIn(text: FileText): Promise<FileName[]> {
+  const names = new Map<string, FileName>();
+  const note = byKeys(({ keys }) => {
+    for (const name of keyNames(keys)) names.set(idOf(name), name);
+    return names;
+  });
+  const { canReread } = text;
+  let left = canReread ? Number.POSITIVE_INFINITY : PIPE_SAMPLE_ROWS;
+  for await (const rows of objectsIn(canReread ? text.reread() : text.peek())) {
+    for (const row of rows.slice(0, left)) note(row);
+    left -= rows.length;
+    if (left <= 0) break;
   }
-  const keys = new Set(sample.flatMap((row) => row.keys));
-  if (keys.size > 0) return newColumnsOf([...keys], '');
-  throw new QuorateError('CSV_HEADER', 'line 1: the JSON file has no keys to name the columns');
+  return [...names.values()];
+}
+
+/** The columns have no type, so that numbers stay numbers and strings stay strings. */
+function newColumnsFor(names: readonly FileName[], file: FileImport): TableColumn[] {
+  if (names.length === 0)
+    throw new QuorateError('CSV_HEADER', 'line 1: the JSON file has no keys to name the columns');
+  return newColumnsOf(names, '', file).filter(({ isIgnored }) => !isIgnored);
 }
 
 /** `table` is empty if the table does not exist. A column that an object leaves out gets its default. */
@@ -42,46 +77,46 @@ export async function openJson(
   file: FileImport,
   table: readonly TableColumn[],
 ): Promise<FileRows> {
-  const newColumns = table.length === 0 ? await newColumnsIn(text) : undefined;
-  const known = new BoundedCache<string, readonly TableColumn[]>(KEY_LISTS_MAX);
-  const withColumns = (row: JsonRow): FileRow => {
-    const id = JSON.stringify(row.keys);
-    let columns = known.get(id);
-    if (columns === undefined) {
-      columns = columnsFor(row, newColumns ?? table, newColumns !== undefined);
-      known.set(id, columns);
-    }
-    return { line: row.line, columns, cells: row.cells };
-  };
+  const isNew = table.length === 0;
+  const names = isNew || file.omitted.length > 0 ? await keysIn(text) : [];
+  if (names.length > 0) refuseUnusedOmissions(file, names, table);
+  const newColumns = isNew ? newColumnsFor(names, file) : undefined;
+  const columns = newColumns ?? table;
+  const matcher = new ColumnMatcher(columns, file);
+  const columnsOf = byKeys(({ line, keys }) =>
+    keyNames(keys).map((name) => matcher.columnOf(name) ?? refuseKey(name, line)),
+  );
+  // The rows before --from-line must take their columns too, as they did in the run that has imported them.
+  const skip = byKeys(({ keys }) => keyNames(keys).map((name) => matcher.columnOf(name)));
+
+  function refuseKey(name: FileName, line: number): never {
+    const rival = matcher.rivalOf(name);
+    const why =
+      rival === undefined
+        ? `cannot be matched to the table's columns (${namesOf(columns)})`
+        : `needs a column of its own, beside that of the key ${JSON.stringify(rival.written)}`;
+    const omit = shellCommand`--omit ${labelOf(name)}`;
+    const remedy = isNew
+      ? `From a pipe, only the first ${counted(PIPE_SAMPLE_ROWS, 'object')} name the columns. Save the input to a file, or create the table first`
+      : `Add the column, or leave the key out with ${omit}. To import the lines as text, pass --skip 0 and --separator`;
+    const key = JSON.stringify(name.written);
+    throw new QuorateError('CSV_ROW', `line ${line}: the JSON key ${key} ${why}. ${remedy}`);
+  }
+
   return {
     newColumns,
+    columns,
+    hasTypes: true,
     async *groups() {
-      for await (const rows of objectsIn(text.read()))
-        yield rows.filter(({ line }) => line >= file.fromLine).map(withColumns);
+      for await (const rows of objectsIn(text.read())) {
+        const group: FileRow[] = [];
+        for (const row of rows) {
+          if (row.line < file.fromLine) skip(row);
+          else group.push({ line: row.line, columns: columnsOf(row), cells: row.cells });
+        }
+        yield group;
+      }
     },
     notes: () => [],
   };
-}
-
-function columnsFor(
-  { line, keys }: JsonRow,
-  table: readonly TableColumn[],
-  isNew: boolean,
-): TableColumn[] {
-  const columns: TableColumn[] = [];
-  for (const key of keys) {
-    const column = columnNamed(table, key);
-    const subject = `line ${line}: the JSON key ${JSON.stringify(key)}`;
-    if (column === undefined) {
-      const remedy = isNew
-        ? 'Create the table first'
-        : 'Add the column, or remove the key. To import the lines as text, pass --skip 0 and --separator';
-      const why = `cannot be matched to the table's columns (${namesOf(table)})`;
-      throw new QuorateError('CSV_ROW', `${subject} ${why}. ${remedy}`);
-    }
-    if (columns.includes(column))
-      throw new QuorateError('CSV_ROW', `${subject} names the column ${column.name} a second time`);
-    columns.push(column);
-  }
-  return columns;
 }

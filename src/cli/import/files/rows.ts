@@ -23,6 +23,10 @@ export interface FileRow {
 export interface FileRows {
   /** The columns that the file names, if the table does not exist yet. */
   readonly newColumns: readonly TableColumn[] | undefined;
+  /** The columns that its rows can have. */
+  readonly columns: readonly TableColumn[];
+  /** Whether the file tells numbers from strings, and floats from integers, as JSON does. */
+  readonly hasTypes: boolean;
   /** Whether empty cells are read as NULL although no option says so. */
   readonly infersNulls?: boolean;
   /** The rows, as they arrive. */

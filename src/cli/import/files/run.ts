@@ -1,3 +1,4 @@
+import type { DatabaseConnection } from '../../../client/index.ts';
 import { QuorateError } from '../../../common/base/index.ts';
 import type { CommandInput } from '../../../settings/index.ts';
 import { connectionOf, withDatabase } from '../../connection-options.ts';
@@ -18,10 +19,17 @@ export async function importFromFile(input: CommandInput): Promise<number> {
   const file = fileImportOf(input, path, input.required('table'));
   const servers = connectionOf(await withDevelopmentNode(input));
   return await withDatabase({ ...servers, database: name }, async (database) => {
-    const connection = await withWaitingNotice(servers.servers, () => database.connection());
+    const connect = (signal?: AbortSignal): Promise<DatabaseConnection> =>
+      withWaitingNotice(servers.servers, () => database.connection({ signal }));
+    const connection = await connect();
     try {
       const rows = await interruptible((signal) =>
-        importFile(file, { connection, progress: new ProgressLine(), signal }),
+        importFile(file, {
+          connection,
+          reconnect: () => connect(signal),
+          progress: new ProgressLine(),
+          signal,
+        }),
       );
       console.log(`imported ${counted(rows, 'row')} into ${file.table}`);
       return 0;

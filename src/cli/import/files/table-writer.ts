@@ -17,12 +17,15 @@ export class TableWriter {
     this.#table = table;
   }
 
-  /** If SQLite refuses combined rows, they are sent singly. That finds the line, and follows the table's ON CONFLICT. */
-  async write(inserts: readonly Insert[]): Promise<void> {
-    if (inserts.length === 0) return;
+  /**
+   * Resolves to the number of rows that SQLite has inserted or updated. If it refuses combined rows, they are sent singly.
+   * That finds the line, and follows the table's ON CONFLICT.
+   */
+  async write(inserts: readonly Insert[]): Promise<number> {
+    if (inserts.length === 0) return 0;
     const statements = combined(inserts);
     try {
-      await importBatch(this.#connection, statements);
+      return await importBatch(this.#connection, statements);
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       if (!isOfStatement(error)) throw at(`at line ${inserts[0].line}`, error);
@@ -33,14 +36,14 @@ export class TableWriter {
     }
   }
 
-  async #writeSingly(inserts: readonly Insert[]): Promise<void> {
+  async #writeSingly(inserts: readonly Insert[]): Promise<number> {
     try {
-      await importBatch(this.#connection, inserts);
+      return await importBatch(this.#connection, inserts);
     } catch (error) {
       if (!(error instanceof QuorateError)) throw error;
       if (!isForeignKeyViolation(error) || !(await this.#deferSelfReferences()))
         throw await this.#withLine(error, inserts);
-      await this.write(inserts);
+      return await this.write(inserts);
     }
   }
 
@@ -87,6 +90,6 @@ function isOfStatement(error: QuorateError): error is QuorateError & { statement
 }
 
 function at(place: string, error: QuorateError, message = error.message): QuorateError {
-  const { code, outcome } = error;
-  return new QuorateError(code, `${place}: ${message}`, { cause: error, outcome });
+  const { code, outcome, retryable } = error;
+  return new QuorateError(code, `${place}: ${message}`, { cause: error, outcome, retryable });
 }

@@ -53,15 +53,18 @@ test('--batch is refused inside a transaction', async () => {
   expect(error).toContain('cannot be used inside a transaction');
 });
 
-/** Returns the address of a proxy that loses the second COMMIT or its answer, and then perhaps the node too. */
-async function lossyProxy(lost: 'request' | 'answer', staysDown: boolean): Promise<string> {
-  let commits = 0;
+/** Returns the address of a proxy that loses the nth request with `word` or its answer, and then perhaps the node too. */
+async function lossyProxy(
+  lost: 'request' | 'answer',
+  { word = 'COMMIT', nth = 2, staysDown = false } = {},
+): Promise<string> {
+  let seen = 0;
   const server = createServer((client) => {
-    if (staysDown && commits >= 2) return void client.destroy();
+    if (staysDown && seen >= nth) return void client.destroy();
     const upstream = createConnection(Number(node.listening.split(':')[1]), '127.0.0.1');
     let isCut = false;
     client.on('data', (bytes) => {
-      const isLost = bytes.includes('COMMIT') && ++commits === 2;
+      const isLost = bytes.includes(word) && ++seen === nth;
       isCut ||= isLost;
       if (isLost && lost === 'request') client.destroy();
       else upstream.write(bytes);
@@ -76,12 +79,35 @@ async function lossyProxy(lost: 'request' | 'answer', staysDown: boolean): Promi
 }
 
 test.each([
+  ['request', 'BEGIN', 2],
+  ['answer', 'CREATE TABLE', 1],
+  ['answer', 'INSERT', 1],
+  ['request', 'COMMIT', 1],
+  ['answer', 'COMMIT', 1],
+  ['request', 'COMMIT', 3],
+] as const)('--batch goes on if the %s of %s number %i is lost', async (lost, word, nth) => {
+  save([1, 2, 3, 4, 5]);
+  const lossy = shellsAt(await lossyProxy(lost, { word, nth }));
+  const script = `.import -v --batch 2 "${path}" t\n${NUMBERS}`;
+  const printed = await lossy(`${lost}-${word.replace(' ', '-')}-${nth}`, script);
+  expect(printed).toEqual({ text: '5 rows\n1,2,3,4,5\n', error: '' });
+});
+
+test('without --batch, a lost connection is reported as a lost leader', async () => {
+  save([1, 2]);
+  const lossy = shellsAt(await lossyProxy('request', { word: 'INSERT', nth: 1 }));
+  const { error } = await lossy('whole', `.import "${path}" t`);
+  expect(error).toContain('the leader was lost or has not answered; nothing was imported');
+});
+
+test.each([
   ['request', 6],
   ['answer', 10],
-] as const)('if the %s of a COMMIT is lost, the line to go on is exact', async (lost, line) => {
+] as const)('a shell with settings stops if the %s of a COMMIT is lost', async (lost, line) => {
   save([1, 2, 3, 4, 5]);
-  const lossy = shellsAt(await lossyProxy(lost, false));
-  const { error } = await lossy(lost, `${TABLE}\n.import --batch 2 "${path}" t`);
+  const lossy = shellsAt(await lossyProxy(lost));
+  const script = `${TABLE} PRAGMA foreign_keys = OFF;\n.import --batch 2 "${path}" t`;
+  const { error } = await lossy(lost, script);
   expect(error).toContain(`To continue, repeat the command with --from-line ${line}`);
   const rest = `.import --from-line ${line} "${path}" t\n${NUMBERS}`;
   expect(await run(lost, rest)).toEqual({ text: '1,2,3,4,5\n', error: '' });
@@ -91,7 +117,7 @@ longTest(
   'if nobody can tell whether a batch was committed, the error names both lines',
   async () => {
     save([1, 2, 3, 4, 5]);
-    const lossy = shellsAt(await lossyProxy('answer', true), 3_000);
+    const lossy = shellsAt(await lossyProxy('answer', { staysDown: true }), 3_000);
     const { error } = await lossy('doubt', `${TABLE}\n.import --batch 2 "${path}" t`);
     expect(error).toMatch(
       /row of line 8 .* is there, .*--from-line 10\. Otherwise .*--from-line 6/,

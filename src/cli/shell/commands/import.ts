@@ -11,7 +11,7 @@ import type { ShellSession } from '../shell-session.ts';
 import type { ShellCommands } from './shell-command.ts';
 
 const USAGE = '.import [OPTIONS] FILE TABLE';
-const LISTED_OPTIONS: Options = { ...FILE_OPTIONS, ...VALUE_OPTIONS };
+const LISTED_OPTIONS: Options = { ...FILE_OPTIONS, ...VALUE_OPTIONS, '--omit NAME …': '' };
 /** `sqlite3` has the other two. */
 const OPTIONS: Options = { ...LISTED_OPTIONS, '--v': '', '--schema NAME': '' };
 
@@ -56,7 +56,8 @@ async function runImport(session: ShellSession, words: readonly string[]): Promi
   const { importFile } = await import('../../import/files/import-file.ts');
   const { output, signal } = session;
   const connection = await session.connection();
-  const rows = await importFile(file, { connection, progress: output.progress, signal });
+  const reconnect = session.hasState ? undefined : session.reconnect.bind(session);
+  const rows = await importFile(file, { connection, reconnect, progress: output.progress, signal });
   if (input.has('v')) output.line(`${rows} rows`);
 }
 
