@@ -14,10 +14,11 @@ const VALUE_OPTIONS = {
     'the zone of times that have none, which is usually that of the application, such as Europe/Berlin',
   '--store WHAT=FORMAT …':
     'how to store a TABLE.COLUMN, or all columns of a type: ms, seconds, iso, x100, real, rounded, text, json or commas; may be repeated',
+  '--omit WHAT …':
+    "leave out a TABLE, TABLE.COLUMN, SCHEMA.TABLE or 'SCHEMA.*' of PostgreSQL, or a column of a file; may be repeated",
 };
 
 const POSTGRES_OPTIONS = {
-  '--omit WHAT …': "leave out a TABLE, TABLE.COLUMN, SCHEMA.TABLE or 'SCHEMA.*'; may be repeated",
   '--replace': 'delete the rows that the imported tables have already',
   '--output FILE':
     'write the filled database to this new SQLite file, which is not encrypted, and leave the cluster unchanged',
@@ -54,6 +55,7 @@ export const importCommand: Command = {
     'quorate import app "$DATABASE_URL" --for drizzle --store timestamp=ms',
     'quorate import "$DATABASE_URL" --for kysely --print-schema',
     'quorate import app orders.csv --table orders --batch 20000',
+    'quorate import app prices.csv --table price --on-conflict update --date-format M/D/YYYY',
   ],
   run: runImport,
 };
