@@ -1,7 +1,6 @@
 import { calm } from '../load/calm.ts';
 import type { Access } from '../load/order.ts';
 import { STANDARD, type StandardWork } from '../load/standard/workloads.ts';
-import { awaitStatistics } from '../load/statistics.ts';
 import { allEnded, type WorkerProcess } from '../load/worker-process.ts';
 import type { Build } from '../servers/build.ts';
 import { NODES } from '../servers/cluster.ts';
@@ -70,9 +69,8 @@ async function startQuorate(
   const purpose = purposeOf(deployment);
   const secrets = secured && { tls: testCertificate(), encryptionKey: ENCRYPTION_KEY };
   const cluster = await stage.quorateFor(purpose, { ...THREE_HOSTS, ...secrets }, build);
-  const filler = await cluster.leader();
-  await filler.ask({ order: 'run', sql: STANDARD[work].statements('sqlite') });
-  await awaitStatistics(filler);
+  const sql = [...STANDARD[work].statements('sqlite'), 'analyze'];
+  await (await cluster.leader()).ask({ order: 'run', sql });
   const replicas: WorkerProcess[] = [];
   return {
     name: build.name,
@@ -119,11 +117,7 @@ async function startNative(stage: Stage, work: StandardWork): Promise<StandardSy
   if (native === undefined) return undefined;
   const cache = `pragma cache_size = ${-CACHE_MIB * 1_024}`;
   // With STAT4, which Quorate's build lacks, SQLite would compile many statements again for each execution.
-  const statistics = [
-    'pragma optimize = 0x10002',
-    'delete from sqlite_stat4',
-    'analyze sqlite_schema',
-  ];
+  const statistics = ['analyze', 'delete from sqlite_stat4', 'analyze sqlite_schema'];
   await native.ask({
     order: 'run',
     sql: [cache, ...STANDARD[work].statements('sqlite'), ...statistics],

@@ -98,8 +98,8 @@ export interface NodeOptions {
    */
   readonly raftLogFormat?: 1 | 2 | undefined;
   /**
-   * Whether the leader keeps the query planner's statistics up to date (docs/operate/slow-queries.md). Set it to `false`
-   * if you write `sqlite_stat1` yourself. One member with `false` turns it off for the cluster. Default `true`.
+   * Whether the leader keeps the query planner's statistics up to date (docs/operate/slow-queries.md). It does so
+   * only while all members have `true`. Default `false`, since statistics also make some queries slower.
    */
   readonly autoAnalyze?: boolean | undefined;
   /**

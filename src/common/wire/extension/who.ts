@@ -51,7 +51,7 @@ export const TEXT_KEYS = 32768n;
 /** Capability bit: the node has quorate_search_words(), which a schema may use. */
 export const SEARCH_WORDS = 65536n;
 
-/** Set beside `ABILITIES` by a node that loads automatic statistics, unless its settings turn them off. */
+/** Set beside `ABILITIES` by a replica that loads automatic statistics, and by a member whose settings turn them on. */
 export const ALLOWS_STATISTICS = 131072n;
 
 /**

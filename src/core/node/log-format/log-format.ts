@@ -62,7 +62,8 @@ export class LogFormat {
     const origin = this.#isFromDqlite ? FROM_DQLITE : 0n;
     const kind = this.#node.options.replicaOf === undefined ? SERVES_REPLICAS : IS_REPLICA;
     const format = raftLogFormat === 2 ? ALLOWS_FORMAT_2 : 0n;
-    const statistics = this.#node.options.autoAnalyze === false ? 0n : ALLOWS_STATISTICS;
+    const { autoAnalyze } = this.#node.options;
+    const statistics = autoAnalyze || kind === IS_REPLICA ? ALLOWS_STATISTICS : 0n;
     return ABILITIES | OFFERED_CONNECTIONS | kind | origin | format | statistics;
   }
 

@@ -78,7 +78,7 @@ export class AutomaticStatistics {
 
   changed(databases: Iterable<string>): void {
     const { epochs, options } = this.#node;
-    if (!epochs.isActive || options.autoAnalyze === false) return;
+    if (!epochs.isActive || !options.autoAnalyze) return;
     for (const name of databases) {
       const store = this.#due.has(name) ? undefined : options.directory.find(name);
       if (store === undefined) continue;
