@@ -125,7 +125,7 @@ export class DurableLog {
 
   /** Index of the oldest entry on disk; `lastIndex` + 1 if there is none. */
   get firstIndex(): number {
-    return this.#segments.closed[0]?.first ?? (this.#snapshots.newest?.index ?? 0) + 1;
+    return this.#segments.closed.at(0)?.first ?? (this.#snapshots.newest?.index ?? 0) + 1;
   }
 
   get snapshot(): SnapshotInfo | undefined {
@@ -151,19 +151,12 @@ export class DurableLog {
     const { stored, newest } = this.#snapshots;
     const writer = this.#snapshotWriter;
     const isUnfinished = writer !== undefined && writer.snapshot.file.name !== newest?.file.name;
-    let coveredBytes = 0;
-    for (const { last, sizeBytes } of closed) {
-      if (last >= (newest?.index ?? 0)) break;
-      coveredBytes += sizeBytes;
-    }
     return {
-      coveredBytes,
-      logBytes: totalBytes(closed) + openBytes + totalBytes(stored.map(({ file }) => file)),
+      coveredBytes: closed.bytes(0, closed.countUpTo((newest?.index ?? 0) - 1)),
+      logBytes: closed.bytes() + openBytes + totalBytes(stored.map(({ file }) => file)),
       snapshotBytes: newest?.file.sizeBytes ?? 0,
       unfinishedBytes: isUnfinished ? writer.sizeBytes : 0,
-      unappliedBytes: totalBytes(
-        closed.slice(closed.findLastIndex(({ last }) => last <= this.applied) + 2),
-      ),
+      unappliedBytes: closed.bytes(closed.countUpTo(this.applied) + 1),
       pageFileBytes: this.pages.fileBytes,
       pageBytes: this.pages.usedBytes,
       tableBytes: this.pages.tableBytes,
@@ -180,16 +173,18 @@ export class DurableLog {
     this.#queue.limitAppends(bytes);
   }
 
-  /** See `SegmentWriter.entriesWithin`. */
+  /** See `ClosedSegments.entriesWithin`. */
   entriesWithin(index: number, bytes: number): number {
-    return this.#segments.entriesWithin(index, bytes);
+    return this.#segments.closed.entriesWithin(index, bytes);
   }
 
   /** Returns roughly how many bytes of the log lie between the newest snapshot and `index`. */
   bytesSinceSnapshot(index: number): number {
     const from = this.#snapshots.newest?.index ?? 0;
     const { closed } = this.#segments;
-    return totalBytes(closed.filter(({ first, last }) => first > from && last <= index));
+    const covered = closed.countUpTo(from);
+    const isSplit = (closed.at(covered)?.first ?? 0) <= from;
+    return closed.bytes(covered + Number(isSplit), closed.countUpTo(index));
   }
 
   /** Whether the disk has space again after DISK_FULL. */
@@ -292,14 +287,14 @@ export class DurableLog {
 
   /** Whether a whole segment ends at or before `index`. */
   hasSegmentUpTo(index: number): boolean {
-    return (this.#segments.closed[0]?.last ?? Number.POSITIVE_INFINITY) <= index;
+    return (this.#segments.closed.at(0)?.last ?? Number.POSITIVE_INFINITY) <= index;
   }
 
   /** Removes the segments that end at or before `index`, which the newest snapshot must cover. */
   async removeSegmentsUpTo(index: number): Promise<void> {
     assert(index <= (this.snapshot?.index ?? 0), 'only a snapshot can replace log segments');
     while (this.hasSegmentUpTo(index)) {
-      const step = this.#segments.closed[SEGMENTS_PER_REMOVAL - 1]?.last ?? index;
+      const step = this.#segments.closed.at(SEGMENTS_PER_REMOVAL - 1)?.last ?? index;
       await this.#queue.maintain(() => this.#segments.removeUpTo(Math.min(step, index)));
     }
   }

@@ -5,6 +5,7 @@ import { publish, removeDurably, retryWhileFull, writeTemporary } from '../files
 import type { LoadedDirectory } from '../loading/load-directory.ts';
 import { fullDiskIsFatal, ignoreFull, isFull } from '../log-errors.ts';
 import { type AppendBatch, batchBytes, encodeBatch, groupMark, split } from '../segments/batch.ts';
+import { ClosedSegments } from '../segments/closed-segments.ts';
 import {
   readClosedSegment,
   SEGMENT_HEADER,
@@ -44,8 +45,8 @@ export class SegmentWriter {
   readonly #removeOld: RemoveOld;
   readonly pool: SegmentPool;
   readonly #segmentBytes: number;
-  /** The closed segments, oldest first. Only this class changes the list. */
-  readonly closed: ClosedSegment[];
+  /** Only this class changes the list. */
+  readonly closed: ClosedSegments;
   /** Names of the segments before `closed` that a snapshot has replaced but that are still on disk, oldest first. */
   readonly #replaced: string[] = [];
   terms: TermHistory;
@@ -69,7 +70,7 @@ export class SegmentWriter {
     this.#removeOld = removeOld;
     this.#segmentBytes = segmentBytes;
     this.pool = new SegmentPool(disk, segmentBytes, removeOld);
-    this.closed = [...loaded.closed];
+    this.closed = new ClosedSegments(loaded.closed);
     this.#lastIndex = loaded.lastIndex;
     // The term before the first entry is unknown if a snapshot has replaced that entry, so use the first entry's term.
     const termBefore = firstIndex === 1 ? 0 : (entries[0]?.term ?? loaded.lastTerm);
@@ -85,16 +86,6 @@ export class SegmentWriter {
     return (this.#current?.sizeBytes ?? 0) + this.pool.readyCount * this.#segmentBytes;
   }
 
-  /** Returns how many entries up to `index` are in the newest segments that have `bytes` together; Infinity = all. */
-  entriesWithin(index: number, bytes: number): number {
-    let left = bytes;
-    for (const { last, sizeBytes } of this.closed.toReversed()) {
-      if (last < index) left -= sizeBytes;
-      if (left < 0) return index - last;
-    }
-    return Number.POSITIVE_INFINITY;
-  }
-
   /** Returns the segment that holds the durable entry `index`, under its current file name. */
   find(index: number): LocatedSegment | undefined {
     const current = this.#current;
@@ -104,7 +95,7 @@ export class SegmentWriter {
       const sizeBytes = group?.startUsedBytes ?? usedBytes;
       return { name, first, last: group?.startIndex ?? last, sizeBytes, isClosed: false };
     }
-    const segment = this.closed.find(({ first, last }) => index >= first && index <= last);
+    const segment = this.closed.find(index);
     if (segment === undefined) return undefined;
     const closing = this.#toClose.find(({ first }) => first === segment.first);
     const name = closing === undefined || closing.renamed ? segment.name : closing.name;
@@ -220,8 +211,7 @@ export class SegmentWriter {
    */
   async removeUpTo(index: number): Promise<number> {
     await (this.#closingFailure === undefined ? this.#closing : this.#closeRetired());
-    const count = this.closed.findLastIndex(({ last }) => last <= index) + 1;
-    for (const { name } of this.closed.splice(0, count)) this.#replaced.push(name);
+    for (const { name } of this.closed.removeUpTo(index)) this.#replaced.push(name);
     let removed = 0;
     while (this.#replaced.length > 0) {
       // Startup assumes that an open segment follows the last closed segment, or else the snapshot. So sync before
@@ -393,7 +383,8 @@ export class SegmentWriter {
     );
     await fullDiskIsFatal(publish(this.#disk, shorter.name));
     // The original segment and its truncated copy both exist now. After a crash, startup would keep the original.
-    this.closed.splice(-1, 1, shorter);
+    this.closed.pop();
+    this.closed.push(shorter);
     await fullDiskIsFatal(removeDurably(this.#disk, [segment.name]));
   }
 
