@@ -125,6 +125,8 @@ export class PageCache {
     const part = this.#parts[Math.floor(set / PART_SETS)];
     const first = (set % PART_SETS) * WAYS;
     for (let frame = first; frame < first + WAYS; frame++) {
+      // The plain load is far cheaper. It sees the place, since whoever stored it has released its pin since then.
+      if (part.places[frame] !== place) continue;
       if (Atomics.compareExchange(part.places, frame, place, 0) === place)
         Atomics.sub(part.counts, 0, 1);
     }

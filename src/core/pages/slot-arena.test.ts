@@ -44,3 +44,13 @@ it("a follower's limit also counts the slots from before the checkpoint, until t
   arena.endCheckpoint();
   expect(arena.isExceeded).toBe(false);
 });
+
+it('the objects that a thread keeps for pages do not grow with its memory', () => {
+  const keptViews = (slots: number): number => {
+    const arena = new SlotArena();
+    const all = Array.from({ length: slots }, () => arena.allocate(1));
+    const views = all.map((slot) => arena.page(slot));
+    return all.filter((slot, i) => arena.page(slot) === views[i]).length;
+  };
+  expect(keptViews(60_000)).toBe(keptViews(40_000));
+});

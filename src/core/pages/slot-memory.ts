@@ -24,6 +24,11 @@ const NODE_MASK = NODE_WORDS - 1;
 export const LEVELS = 3;
 /** Number of checksums in one shared buffer. There is one checksum for each page in the page file. */
 export const PLACES_PER_BUFFER = 2 ** 16;
+/**
+ * Views are kept for this many slots, 128 MiB of pages. Each view is an object in each thread's heap, and the millions of
+ * a large memory would take hundreds of megabytes, and prolong every full garbage collection.
+ */
+const KEPT_VIEWS = 4 * SLOTS_PER_SLAB;
 
 /** Page table entry for a page that does not exist. Memory slot 0 is never allocated, and reads as zeroes. */
 export const ABSENT = 0;
@@ -62,10 +67,7 @@ export class SlotMemory {
   /** The shared buffers that another thread must receive in order to read these pages. */
   readonly parts: MemoryPart[] = [];
   readonly #slabs: Slab[] = [];
-  /**
-   * A cached `Uint8Array` for each slot in memory, created on first read. Creating all of them up front would add about
-   * 3% to the memory use, in each thread.
-   */
+  /** The views of the first slots in memory, each created at its first use. */
   readonly #pages: (Uint8Array<SharedArrayBuffer> | undefined)[] = [];
   /** Checksums of the pages in the page file, indexed by their position in the file. */
   readonly #checksums: Uint32Array<SharedArrayBuffer>[] = [];
@@ -115,14 +117,14 @@ export class SlotMemory {
       this.#slabs.push({ buffer, words: new Int32Array(buffer), file: part.file });
       // Extend the cache of page views to cover the new slots, unless they are in a file and so have no views.
       const slots = part.file === undefined ? this.#slabs.length * SLOTS_PER_SLAB : 0;
-      while (this.#pages.length < slots) this.#pages.push(undefined);
+      while (this.#pages.length < Math.min(slots, KEPT_VIEWS)) this.#pages.push(undefined);
     }
     this.#isOnDisk ||= part.kind === 'checksums' || part.file !== undefined;
   }
 
-  /** Returns the 4,096 bytes of a page: always the same view for a slot in memory, a copy for a page on the disk. */
+  /** Returns the 4,096 bytes of a page: a view for a slot in memory, a copy for a page on the disk. */
   page(entry: number): Uint8Array {
-    const view = entry < STORED ? (this.#pages[entry] ?? this.#view(entry)) : undefined;
+    const view = entry < STORED ? this.#view(entry) : undefined;
     if (view !== undefined) return view;
     const image = new Uint8Array(PAGE_SIZE_BYTES);
     this.copy(entry, image, 0);
@@ -131,17 +133,19 @@ export class SlotMemory {
 
   /** Returns the bytes of a slot without copying them. The slot must be in memory, not in the temporary file. */
   slotPage(slot: number): Uint8Array<SharedArrayBuffer> {
-    const view = this.#pages[slot] ?? this.#view(slot);
+    const view = this.#view(slot);
     assert(view !== undefined, () => `slot ${slot} is in a file`);
     return view;
   }
 
-  /** Creates and caches the view of a slot's bytes. Returns undefined if the slot is in the temporary file. */
+  /** Returns a view of a slot's bytes; undefined = the slot is in the temporary file. */
   #view(slot: number): Uint8Array<SharedArrayBuffer> | undefined {
+    const kept = slot < KEPT_VIEWS ? this.#pages[slot] : undefined;
+    if (kept !== undefined) return kept;
     const { buffer, file } = this.slab(slot);
     if (file !== undefined) return undefined;
     const view = new Uint8Array(buffer, (slot & SLOT_MASK) * PAGE_SIZE_BYTES, PAGE_SIZE_BYTES);
-    this.#pages[slot] = view;
+    if (slot < KEPT_VIEWS) this.#pages[slot] = view;
     return view;
   }
 
@@ -151,7 +155,7 @@ export class SlotMemory {
       this.#readStored(entry - STORED, target, offset, !isOnce);
       return;
     }
-    const view = this.#pages[entry] ?? this.#view(entry);
+    const view = this.#view(entry);
     if (view !== undefined) target.set(view, offset);
     else {
       const { words, file } = this.slab(entry);
