@@ -146,6 +146,21 @@ test('unreadable entries that a snapshot contains are not requested again', () =
   expect(leader.fetches).toHaveLength(0);
 });
 
+test('a snapshot is sent only once, however long the follower takes to load it', () => {
+  const run = new Lagging(100);
+  const { leader, behind, cluster } = run;
+  run.return();
+  cluster.takeSnapshot(leader, 1000);
+  cluster.fetch(leader, false);
+  run.pass(200);
+  cluster.step(leader, { kind: 'snapshot-sent', to: behind.id, ok: true });
+  run.pass(100_000);
+  expect(run.kinds.filter((kind) => kind === 'send-snapshot')).toHaveLength(1);
+  cluster.finishInstall(behind, true);
+  run.pass(2 * ELECTION_MS);
+  expect(behind.raft?.commit).toBe(leader.raft?.commit);
+});
+
 test('replication goes on at once if the acknowledgement of a snapshot is lost', () => {
   const run = new Lagging(100);
   const { leader, behind, cluster } = run;

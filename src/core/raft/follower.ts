@@ -63,6 +63,7 @@ export function onAppendEntries(raft: RaftState, from: Peer, message: AppendEntr
     return;
   }
   if (previousIndex >= NONCE_BASE) {
+    reportInstalling(raft, from);
     respond(raft, from, previousIndex);
     return;
   }
@@ -108,6 +109,13 @@ export function onArriving(raft: RaftState, input: EventOf<'arriving'>): void {
   // Leaders ignore the rejection of an entry that was acknowledged to them, as the first one is early in every join.
   const isAcknowledged = Math.min(raft.durability.stored, raft.verified) >= ARRIVING_INDEX;
   if (previousIndex !== ARRIVING_INDEX || isAcknowledged) respond(raft, from, ARRIVING_INDEX);
+}
+
+/** Keeps the leader from sending its snapshot again while this node loads it, which takes minutes if it is large. */
+function reportInstalling(raft: RaftState, from: Peer): void {
+  const { installation, term } = raft;
+  if (installation?.from.id !== from.id) return;
+  onArriving(raft, { kind: 'arriving', from, term, previousIndex: installation.snapshot.index });
 }
 
 /** Truncates conflicting entries and appends the new ones. Returns whether any were appended. */
