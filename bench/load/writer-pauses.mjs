@@ -33,13 +33,20 @@ export async function whileWriting({ write, gapMs, sqlThread }, work) {
   return writes;
 }
 
-/** Returns the directory in /proc of the node's thread that has used the most CPU time after `work`. */
+/** Returns the directory in /proc of the node's thread that has used the most CPU time during `work`. */
 export async function busiestThread({ pid }, work) {
+  const before = cpuMsOfThreads(pid);
   await work();
-  // Idle threads end, so they are listed only now.
+  const used = [...cpuMsOfThreads(pid)].map(([thread, ms]) => ({
+    thread,
+    ms: ms - (before.get(thread) ?? 0),
+  }));
+  return used.reduce((most, each) => (each.ms > most.ms ? each : most)).thread;
+}
+
+function cpuMsOfThreads(pid) {
   const threads = readdirSync(`/proc/${pid}/task`).map((id) => `/proc/${pid}/task/${id}`);
-  const used = threads.map(cpuMsOf);
-  return threads[used.indexOf(Math.max(...used))];
+  return new Map(threads.map((thread) => [thread, cpuMsOf(thread)]));
 }
 
 function cpuMsOf(thread) {

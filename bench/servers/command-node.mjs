@@ -33,9 +33,9 @@ export async function startNode(...options) {
       const fields = readFileSync(`/proc/${child.pid}/stat`, 'utf8').split(') ')[1].split(' ');
       return 10 * (Number(fields[11]) + Number(fields[12]));
     },
-    async kill() {
+    async kill(signal = 'SIGKILL') {
       isKilled = true;
-      await child.stop('SIGKILL');
+      await child.stop(signal);
     },
   };
 }

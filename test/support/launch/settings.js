@@ -19,7 +19,7 @@ import { dirname, join } from 'node:path';
  */
 
 /** What docs/operate/production.md turns on, or leaves at its default. */
-const PRODUCTION = /** @type {const} */ ({
+export const PRODUCTION = /** @type {const} */ ({
   encryption: true,
   tls: true,
   tokens: true,
