@@ -224,6 +224,16 @@ export class SlotArena extends SlotMemory {
     return STORED + place;
   }
 
+  /** Points an empty leaf of a page table at the page file, with the pages of `places` from `first` on; 0 = no page. */
+  fillLeaf(leaf: number, places: Int32Array, checksums: Uint32Array, first: number): void {
+    const entries = this.node(leaf);
+    const born = this.born(leaf);
+    const end = Math.min(places.length, first + entries.length);
+    for (let i = first; i < end; i++) {
+      if (places[i] !== 0) entries[i - first] = this.allocateStored(places[i], checksums[i], born);
+    }
+  }
+
   free(entry: number): void {
     if (entry >= STORED) {
       this.#storedBorn.end(entry - STORED);
