@@ -4,7 +4,7 @@ import { BATCH, BLOBS_IN, CSV_FILE, INSERT_LOOP, READ_THEN_WRITE } from './impor
 import type { Kind } from './kind.ts';
 import { LOCK_WAITERS } from './locks.ts';
 import { NEW_TENANT, REPLAYED_TENANT, TEST_DATABASE, TEST_FILE } from './new-databases.ts';
-import { COMMON_TRIGRAMS, SUBSTRINGS } from './substrings.ts';
+import { SUBSTRINGS_BY_INTEGER, SUBSTRINGS_BY_STRING } from './substrings.ts';
 
 export const KINDS: Readonly<Record<string, Kind>> = {
   'new/test': TEST_DATABASE,
@@ -23,6 +23,6 @@ export const KINDS: Readonly<Record<string, Kind>> = {
   'out/feed': FEED,
   'out/dump': DUMP,
   'lock/waiters': LOCK_WAITERS,
-  'search/substring': SUBSTRINGS,
-  'search/common-trigrams': COMMON_TRIGRAMS,
+  'search/integer-key': SUBSTRINGS_BY_INTEGER,
+  'search/string-key': SUBSTRINGS_BY_STRING,
 };

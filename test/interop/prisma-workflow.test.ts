@@ -1,7 +1,7 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { INDEX, REPEATABLE } from '../../bench/everyday/substring-recipe.ts';
+import { STRING_KEY } from '../../bench/everyday/substring-recipe.ts';
 import { blocks, samples } from '../../scripts/check/package/documented-samples.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
 import { DropInProject } from '../support/processes/drop-in-project.ts';
@@ -128,8 +128,8 @@ describe.skipIf(installed.code !== 0 && !interoperabilityRequired)('the page abo
       const table =
         'CREATE TABLE "document" ("id" TEXT NOT NULL PRIMARY KEY, "title" TEXT NOT NULL);';
       fs.mkdirSync(join(migrations, `${last}_search`));
-      write(`prisma/migrations/${last}_search/migration.sql`, `${table}\n${INDEX}`);
-      write('prisma/migrations/document_search.repeatable.sql', REPEATABLE);
+      write(`prisma/migrations/${last}_search/migration.sql`, `${table}\n${STRING_KEY.migration}`);
+      write('prisma/migrations/document_search.repeatable.sql', STRING_KEY.repeatable);
       write('prisma.config.ts', blocks(page, 'ts')[0]);
       const model = 'model document {\n id String @id\n title String\n views Int @default(0)\n}\n';
       fs.appendFileSync(join(root, 'prisma/schema.prisma'), model);
@@ -141,13 +141,12 @@ describe.skipIf(installed.code !== 0 && !interoperabilityRequired)('the page abo
       expect(sql).not.toContain('document_search');
 
       fs.writeFileSync(path, `-- quorate: recreate=document\n${sql}`);
-      const [search] = blocks(page, 'js');
       write(
         'search.mjs',
         `import { openDatabase } from 'quorate';
       const db = await openDatabase({ name: 'app', migrations: 'prisma/migrations' });
       await db.execute("INSERT INTO document (id, title) VALUES ('a', 'Un éclair'), ('b', 'Claire')");
-      ${search} await db.close();`,
+      ${STRING_KEY.sample} await db.close();`,
       );
       const printed = await run('NODE_ENV=test node search.mjs');
       expect(printed).toContain('Un éclair');

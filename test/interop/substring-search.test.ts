@@ -3,12 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import {
-  containingWith,
-  INDEX,
-  REPEATABLE,
-  SEARCH,
-} from '../../bench/everyday/substring-recipe.ts';
+import { INTEGER_KEY, STRING_KEY, searchOf } from '../../bench/everyday/substring-recipe.ts';
 import { casefold, type QuorateNode } from '../../dist/index.js';
 import { IS_FULL_RUN } from '../support/full-run.ts';
 import { answerOf, startInProcess, stopAll } from '../support/processes/program.ts';
@@ -17,8 +12,9 @@ import { directoryForFile, directoryForTest } from '../support/temporary-directo
 
 const SCAN =
   "SELECT * FROM document WHERE quorate_casefold(title) LIKE quorate_casefold(?) ESCAPE '\\'";
-const containing = containingWith(casefold);
 const unit = fc.constantFrom(...'aAbéÉßs 发票😀*?[]^%_"\\', 'e\u0301');
+
+const sorted = (rows: readonly object[]) => rows.map((row) => JSON.stringify(row)).toSorted();
 
 const data = directoryForFile('substrings');
 let node: QuorateNode;
@@ -28,13 +24,13 @@ beforeAll(async () => {
 afterAll(stopAll);
 
 const KEYS = [
-  ['TEXT', (number: number) => `${['', 'key-', '[a]*'][number % 3]}${number}`],
-  ['INTEGER', (number: number) => BigInt(number * 37)],
+  ['TEXT', STRING_KEY, (number: number) => `${['', 'key-', '[a]*'][number % 3]}${number}`],
+  ['INTEGER', INTEGER_KEY, (number: number) => BigInt(number * 37)],
 ] as const;
 
 test.for(IS_FULL_RUN ? KEYS : KEYS.slice(0, 1))(
   'it finds the same rows after writes and a rebuild, with a key of %s',
-  async ([type, idOf]) => {
+  async ([type, recipe, idOf]) => {
     const db = node.database(type);
     const folder = directoryForTest('migrations');
     async function migrate(files: Record<string, string>): Promise<void> {
@@ -83,9 +79,9 @@ test.for(IS_FULL_RUN ? KEYS : KEYS.slice(0, 1))(
             .join('')
             .toUpperCase();
           const pattern = `%${typed.replace(/[%_\\]/g, '\\$&')}%`;
-          const expected = await db.query(`${SCAN} ORDER BY id`, [pattern]);
-          expect(await db.query(`${SEARCH} ORDER BY id`, [containing(typed)]), typed).toEqual(
-            expected,
+          const expected = await db.query(SCAN, [pattern]);
+          expect(sorted(await searchOf(recipe, db, casefold)(typed)), typed).toEqual(
+            sorted(expected),
           );
         }
       }
@@ -94,7 +90,10 @@ test.for(IS_FULL_RUN ? KEYS : KEYS.slice(0, 1))(
     const columns = `id ${type} NOT NULL PRIMARY KEY, title TEXT`;
     await migrate({ '1_table.sql': `CREATE TABLE document (${columns})` });
     await writeThird(0);
-    await migrate({ '2_index.sql': INDEX, 'document_search.repeatable.sql': REPEATABLE });
+    await migrate({
+      '2_index.sql': recipe.migration,
+      'document_search.repeatable.sql': recipe.repeatable,
+    });
     expect(await db.query('SELECT DISTINCT segid FROM document_search_idx')).toHaveLength(1);
     await writeThird(1);
     await compare();
@@ -106,10 +105,12 @@ test.for(IS_FULL_RUN ? KEYS : KEYS.slice(0, 1))(
     });
     await writeThird(2);
     await compare();
-    const plan = await db.query(`EXPLAIN QUERY PLAN ${SEARCH}`, [containing('abc')]);
-    expect(plan.map(({ detail }) => detail)).toEqual([
-      expect.stringMatching(/INDEX \d+:G1/),
-      expect.stringMatching(/^SEARCH document/),
+    const explaining = {
+      query: (sql: string, values: string[]) => db.query(`EXPLAIN QUERY PLAN ${sql}`, values),
+    };
+    expect(await searchOf(recipe, explaining, casefold)('abc')).toMatchObject([
+      { detail: expect.stringMatching(/INDEX \d+:[GM]1/) },
+      { detail: expect.stringMatching(/^SEARCH document/) },
     ]);
   },
 );
