@@ -33,6 +33,15 @@ const { cluster, address, id } = node;
 const folder = directoryForFile('unknown-options');
 writeFileSync(join(folder, '0001_item.sql'), 'create table item (id);');
 const withLock = (run: (lock: quorate.Lock) => Promise<unknown>) => database.lock('l', {}, run);
+const queue = node.database('jobs').queue('mail');
+
+/** Rethrows the error of a job's handler. */
+async function withJob(run: (job: quorate.QueueJob<unknown>) => Promise<void>): Promise<void> {
+  const errors: unknown[] = [];
+  await queue.add(1);
+  await queue.runDue({ attempts: 1, onError: (error) => void errors.push(error) }, run);
+  if (errors.length > 0) throw errors[0];
+}
 
 /** A key with a dot, or the name of an export, stands for that call in the test of completeness. */
 const CALLS: Readonly<Record<string, (misspelt: object) => unknown>> = {
@@ -63,6 +72,17 @@ const CALLS: Readonly<Record<string, (misspelt: object) => unknown>> = {
   'Lock.batch': (misspelt) => withLock((lock) => lock.batch([PAY], misspelt)),
   'Lock.transaction': (misspelt) => withLock((lock) => lock.transaction(pay, misspelt)),
   'Database.once': (misspelt) => database.once('report', { every: '1h', ...misspelt }, pay),
+  'Database.queues': (misspelt) => database.queues(misspelt),
+  'Queue.add': (misspelt) => queue.add(1, misspelt),
+  'Queue.addMany': (misspelt) => queue.addMany([{ data: 1 }], misspelt),
+  'Queue.failed': (misspelt) => queue.failed(misspelt),
+  'Queue.runDue': (misspelt) => queue.runDue(misspelt, pay),
+  'Queue.work': (misspelt) => queue.work(misspelt, pay),
+  'QueueJob.complete': (misspelt) => withJob((job) => job.complete({ tx: {}, ...misspelt })),
+  'QueueWorker.close': async (misspelt) => {
+    const worker = queue.work({}, pay);
+    await worker.close(misspelt).finally(() => worker.close());
+  },
   'Database.backup': (misspelt) => database.backup('never.db', misspelt),
   'Database.restore': (misspelt) => database.restore('never.db', misspelt),
   'Database.copyTo': (misspelt) => database.copyTo('copy', misspelt),

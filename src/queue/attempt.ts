@@ -5,7 +5,14 @@ import {
   type QueueJob,
   runFenced,
 } from '../client/index.ts';
-import { isError, QuorateError, shortened, shownValue, type Timer } from '../common/base/index.ts';
+import {
+  isError,
+  QuorateError,
+  refuseUnknownOptions,
+  shortened,
+  shownValue,
+  type Timer,
+} from '../common/base/index.ts';
 import { type ClaimedJob, type Failure, heldRow, markStatement } from './claims.ts';
 import type { WorkSettings } from './options.ts';
 import { executeIn } from './transactions.ts';
@@ -60,7 +67,7 @@ export class Attempt<T> {
       get signal() {
         return controller.signal;
       },
-      complete: (options) => this.#complete(options?.tx),
+      complete: (options) => this.#complete(options),
     };
     const fence: Fence = {
       held: heldRow(this.claimed),
@@ -88,7 +95,9 @@ export class Attempt<T> {
   }
 
   /** Only marks the job, so that the handler's later writes still pass its fence. The worker deletes it afterwards (OWNER). */
-  async #complete(tx: object | undefined): Promise<void> {
+  async #complete(options: { readonly tx?: object } = {}): Promise<void> {
+    refuseUnknownOptions('job.complete()', options, ['tx']);
+    const { tx } = options;
     if (tx === undefined) {
       throw invalidArgument(
         'job.complete() needs { tx }. Without a transaction, a job is completed when its handler returns',
