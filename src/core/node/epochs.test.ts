@@ -46,6 +46,7 @@ function create(): Epochs {
     counters: { entriesProposed: 0, transactionsProposed: 0 },
     router: { epochBegan: nothing, epochEnded: nothing },
     handover: { check: nothing },
+    statistics: { epochBegan: nothing },
     logFormat: { prepare: () => true },
     otherMembers: { allCan: () => maySpan },
   };

@@ -81,6 +81,7 @@ class RouterFixture {
         termOf: () => 1,
         install: () => undefined,
       },
+      statistics: { storing: undefined },
       localData: {
         applied: new IndexWaiters(logIndex(0)),
         proven: () => undefined,
