@@ -22,8 +22,6 @@ import { startNode } from '../servers/command-node.mjs';
 export const MEMBERS = [0, 1, 2];
 /** The work of a step takes as long as it takes. */
 export const PATIENT = { timeoutMs: 24 * 3_600_000 };
-/** The nodes start with these flags, so that their first ANALYZE meets the whole database. */
-export const WITHOUT_ANALYZE = ['--auto-analyze', 'off'];
 const POLL_MS = 100;
 
 /**
@@ -39,7 +37,7 @@ export class Cluster {
   admin;
   #token;
   #flags;
-  #features = WITHOUT_ANALYZE;
+  #features = [];
   #endedCpuMs = 0;
   #endedPeaks = [0, 0, 0];
 

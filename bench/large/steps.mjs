@@ -8,7 +8,7 @@ import { PROGRAM, Program, showErrors } from '../../test/support/launch/program.
 import { clientFlags, PRODUCTION, SECRET_FILES } from '../../test/support/launch/settings.js';
 import { busiestThread, milliseconds, whileWriting } from '../load/writer-pauses.mjs';
 import { deploy } from '../servers/deploy.mjs';
-import { MEMBERS, PATIENT, until, WITHOUT_ANALYZE } from './cluster.mjs';
+import { MEMBERS, PATIENT, until } from './cluster.mjs';
 import { gigabytes, measure, usedBytes } from './meter.mjs';
 import { addBatch, randomCalls, SCHEMA, sizeBytes } from './shop.mjs';
 
@@ -146,9 +146,9 @@ async function index(cluster) {
 /** The leader begins about 5 s after its election, so the row includes most of that wait. */
 async function analyze(cluster) {
   const { db } = cluster;
-  await cluster.runWith(WITHOUT_ANALYZE);
-  await cluster.admin.execute('DROP TABLE IF EXISTS sqlite_stat1');
   await cluster.runWith([]);
+  await cluster.admin.execute('DROP TABLE IF EXISTS sqlite_stat1');
+  await cluster.runWith(['--auto-analyze', 'on']);
   const measureBesideWriter = await prepareWriter(cluster);
   const table = "SELECT 1 FROM sqlite_schema WHERE name = 'sqlite_stat1'";
   const missing = `SELECT 1 FROM pragma_index_list('orders')
