@@ -70,7 +70,8 @@ export function cellConverter(
   const holdsStrings = kind === 'text' || kind === 'any';
   const empty = kind === 'text' && affinityOf(type) === 'text' && nullText !== '' ? '' : null;
   let fromText = textConverter(convert, kind, file.hasDecimalComma);
-  if (takesTimes(column, store)) fromText = withDateFormat(convert, file.dateFormat);
+  const hasTimes = takesTimes(column, store);
+  if (hasTimes) fromText = withDateFormat(convert, file.dateFormat);
   // Nothing says that a column without a type holds blobs, so a string such as X'FF' stays one.
   else if (hasTypes && kind === 'any' && affinityOf(type) === 'blob') fromText = unchanged;
   const convertCell: CellConverter = (cell) => {
@@ -79,7 +80,7 @@ export function cellConverter(
       return cell === nullText ? null : fromText(cell);
     }
     if (cell === EMPTY_STRING) return holdsStrings ? '' : null;
-    return cell === null ? null : fromJson(cell.json, kind, convert);
+    return cell === null ? null : fromJson(cell.json, kind, hasTimes ? fromText : convert);
   };
   if (!hasTypes) return convertCell;
   return (cell) => {

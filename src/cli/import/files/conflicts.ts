@@ -5,10 +5,17 @@ import { UsageError } from '../../../settings/index.ts';
 import type { TableColumn } from './columns.ts';
 import type { ConflictAction } from './options.ts';
 
-/** The columns of all primary and unique keys. NULL stands for an expression or a generated column. */
-const KEY_COLUMNS = `SELECT name FROM pragma_table_info(?1) WHERE pk
-  UNION SELECT (SELECT name FROM pragma_table_info(?1) WHERE name = part.name)
-  FROM pragma_index_list(?1) AS list, pragma_index_info(list.name) AS part WHERE list."unique"`;
+/** The columns of all primary and unique keys. A name of NULL stands for an expression or a generated column. */
+const KEY_PARTS = `SELECT '' AS key, name, dflt_value NOTNULL AS hasDefault FROM pragma_table_info(?1) WHERE pk
+  UNION ALL SELECT list.name, info.name, info.dflt_value NOTNULL
+  FROM pragma_index_list(?1) AS list, pragma_index_info(list.name) AS part
+  LEFT JOIN pragma_table_info(?1) AS info ON info.name = part.name WHERE list."unique"`;
+
+interface KeyPart {
+  readonly key: string;
+  readonly name: string | null;
+  readonly hasDefault: number;
+}
 
 /**
  * Returns the end of an INSERT of these columns. Unlike OR IGNORE and OR REPLACE, it still refuses a row that violates
@@ -32,11 +39,19 @@ export async function requireKey(
   table: string,
   columns: readonly TableColumn[],
 ): Promise<void> {
-  const keys = await connection.query<{ name: string | null }>(KEY_COLUMNS, [table]);
-  const isImported = (key: string): boolean =>
-    columns.some(({ name, isIgnored }) => name === key && !isIgnored);
-  if (keys.some(({ name }) => name === null || isImported(name))) return;
+  const parts = await connection.query<KeyPart>(KEY_PARTS, [table]);
+  const isGiven = ({ name }: KeyPart): boolean =>
+    name === null || columns.some((column) => column.name === name && !column.isIgnored);
+  // A key with a NULL in it conflicts with no other.
+  const isUsable = (key: readonly KeyPart[]): boolean =>
+    key.some(isGiven) && key.every((part) => isGiven(part) || part.hasDefault);
+  if (
+    Map.groupBy(parts, ({ key }) => key)
+      .values()
+      .some(isUsable)
+  )
+    return;
   throw new UsageError(
-    `--on-conflict finds existing rows by a primary key or a unique index, but ${table} has none on the columns of the file. Create one first`,
+    `--on-conflict finds existing rows by a primary key or a unique index, but ${table} has none on the columns of the file alone. Create one first, or add the rest of a key to the file`,
   );
 }

@@ -97,7 +97,8 @@ function candidatesIn(
     while (found[width] !== undefined) width++;
     const columns = found.slice(0, width).filter((column) => column !== undefined);
     const unknown = names.slice(0, width).filter((_name, i) => found[i] === undefined);
-    return { sample, index, row, names, columns, unknown: unknown.map(labelOf) };
+    const surplus = unknown.map((name) => labelOf(matcher.surplusOf(name).surplus));
+    return { sample, index, row, names, columns, unknown: surplus };
   });
 }
 

@@ -1,5 +1,5 @@
 import { QuorateError } from '../../../common/base/index.ts';
-import { CsvReader, type CsvRow, isEmptyRow } from './csv-reader.ts';
+import { CsvReader, type CsvRow } from './csv-reader.ts';
 import type { FileText } from './file-text.ts';
 import type { FileImport } from './options.ts';
 
@@ -34,18 +34,11 @@ export async function samplesOf(text: FileText, file: FileImport): Promise<Sampl
   const samples: Sample[] = [];
   for (const separator of known === undefined ? SEPARATORS : [known])
     samples.push(await sampleOf(text, { ...file, separator }, skipped + SAMPLE_ROWS));
-  const isTsv = known === undefined && TSV_NAME.test(file.path);
-  return { samples: isTsv ? samplesOfTsv(samples) : samples, skipped };
-}
-
-/** A `.tsv` file has tabs. Another separator is possible only if the sample has no tab, and has that one in every row. */
-function samplesOfTsv(samples: readonly Sample[]): Sample[] {
-  const isSplit = ({ cells }: CsvRow): boolean => cells.length > 1;
-  const tabs = samples[SEPARATORS.indexOf('\t')];
-  if (tabs.rows.some(isSplit)) return [tabs];
-  const splitsAll = ({ rows }: Sample): boolean =>
-    rows.some(isSplit) && rows.every((row) => isSplit(row) || isEmptyRow(row));
-  return [tabs, ...samples.filter(splitsAll)];
+  // A `.tsv` file may have commas in its cells, without quotes. Some files with that name have no tab at all.
+  const hasTabs = ({ separator, rows }: Sample): boolean =>
+    separator === '\t' && rows.some(({ cells }) => cells.length > 1);
+  const tabs = TSV_NAME.test(file.path) ? samples.find(hasTabs) : undefined;
+  return { samples: tabs === undefined ? samples : [tabs], skipped };
 }
 
 async function sampleOf(

@@ -13,6 +13,8 @@ export interface DateFormat {
   readonly pattern: RegExp;
   /** The digits before a year of two; otherwise empty. */
   readonly century: string;
+  /** Whether its days look like numbers, as 20190628 does. */
+  readonly isNumeric: boolean;
 }
 
 const MONTHS =
@@ -44,7 +46,8 @@ export function parseDateFormat(text: string): DateFormat {
     return `(?<month>${piece.length > 2 ? '[a-z]{3,}' : digits})`;
   });
   const century = /19|20/.exec(text)?.[0] ?? '';
-  return { text, pattern: new RegExp(`^\\s*${source.join('')}${CLOCK}\\s*$`, 'i'), century };
+  const pattern = new RegExp(`^\\s*${source.join('')}${CLOCK}\\s*$`, 'i');
+  return { text, pattern, century, isNumeric: /^\w+$/.test(text) && !/mmm/i.test(text) };
 }
 
 /** Returns a day or time like 2019-06-28 14:30:00; undefined if the text is none in this format. */
@@ -87,8 +90,8 @@ export function withDateFormat(convert: Converter, format: DateFormat | undefine
       const iso = isoOf(text, format);
       if (iso !== undefined) return convert(iso);
       // Another column of the file may have times that need no format.
-      if (!format.pattern.test(text) && (looksLikeTime(text) || looksLikeNumber(text)))
-        return convert(text);
+      const isOther = looksLikeNumber(text) ? !format.isNumeric : looksLikeTime(text);
+      if (isOther && !format.pattern.test(text)) return convert(text);
       return refuse(`is not a day or time in the format ${format.text}`);
     };
   }

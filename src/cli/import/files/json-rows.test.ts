@@ -66,9 +66,11 @@ test('a late key gets a column of its own in a new table', async () => {
   expect((await load(lines)).text.endsWith('1,NULL\nNULL,2\n')).toBe(true);
 });
 
-test('keys that differ in case find their columns in any order', async () => {
-  const { text } = await load('{"E": 1}\n{"E": 2, "e": 3}', 'e, E_2');
-  expect(text).toBe('NULL,1\n3,2\n');
+test('keys that differ in case must first appear in the order of their columns', async () => {
+  const { text } = await load('{"e": 1}\n{"E": 2, "e": 3}', 'e, E_2');
+  expect(text).toBe('1,NULL\n3,2\n');
+  const { error } = await load('{"E": 1}\n{"E": 2, "e": 3}', 'e, E_2');
+  expect(error).toContain('"E" needs a column of its own, beside that of the key "e"');
 });
 
 test.each([

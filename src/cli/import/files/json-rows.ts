@@ -78,7 +78,8 @@ export async function openJson(
   table: readonly TableColumn[],
 ): Promise<FileRows> {
   const isNew = table.length === 0;
-  const names = isNew || file.omitted.length > 0 ? await keysIn(text) : [];
+  const needsNames = isNew || file.omitted.length > 0 || file.onConflict !== undefined;
+  const names = needsNames ? await keysIn(text) : [];
   if (names.length > 0) refuseUnusedOmissions(file, names, table);
   const newColumns = isNew ? newColumnsFor(names, file) : undefined;
   const columns = newColumns ?? table;
@@ -90,22 +91,22 @@ export async function openJson(
   const skip = byKeys(({ keys }) => keyNames(keys).map((name) => matcher.columnOf(name)));
 
   function refuseKey(name: FileName, line: number): never {
-    const rival = matcher.rivalOf(name);
+    const { surplus, kept } = matcher.surplusOf(name);
     const why =
-      rival === undefined
+      kept === undefined
         ? `cannot be matched to the table's columns (${namesOf(columns)})`
-        : `needs a column of its own, beside that of the key ${JSON.stringify(rival.written)}`;
-    const omit = shellCommand`--omit ${labelOf(name)}`;
+        : `needs a column of its own, beside that of the key ${JSON.stringify(kept.written)}`;
+    const omit = shellCommand`--omit ${labelOf(surplus)}`;
     const remedy = isNew
       ? `From a pipe, only the first ${counted(PIPE_SAMPLE_ROWS, 'object')} name the columns. Save the input to a file, or create the table first`
       : `Add the column, or leave the key out with ${omit}. To import the lines as text, pass --skip 0 and --separator`;
-    const key = JSON.stringify(name.written);
+    const key = JSON.stringify(surplus.written);
     throw new QuorateError('CSV_ROW', `line ${line}: the JSON key ${key} ${why}. ${remedy}`);
   }
 
   return {
     newColumns,
-    columns,
+    columns: names.length === 0 ? columns : names.flatMap((name) => matcher.columnOf(name) ?? []),
     hasTypes: true,
     async *groups() {
       for await (const rows of objectsIn(text.read())) {

@@ -127,10 +127,16 @@ export class ColumnMatcher {
     return this.#found.getOrInsertComputed(idOf(name), () => this.#take(name));
   }
 
-  /** Returns the earlier name that has the column which this one resembles. */
-  rivalOf({ base }: FileName): FileName | undefined {
-    const column = this.#named(base);
-    return column && this.#owners.get(column);
+  /**
+   * For a name without a column, returns the name to leave out, and the one that it competes with, if any. Leaving out the
+   * name of the column itself would leave out both.
+   */
+  surplusOf(name: FileName): { readonly surplus: FileName; readonly kept?: FileName | undefined } {
+    const column = this.#named(name.base);
+    const owner = column && this.#owners.get(column);
+    if (column === undefined || owner === undefined) return { surplus: name };
+    const isCloser = sameName(name.base, column.name) && owner.base !== column.name;
+    return isCloser ? { surplus: owner, kept: name } : { surplus: name, kept: owner };
   }
 
   #take(name: FileName): TableColumn | undefined {
@@ -144,12 +150,10 @@ export class ColumnMatcher {
   #freeColumn(base: string): TableColumn | undefined {
     const named = this.#named(base);
     if (named === undefined) return undefined;
-    const isFree = (column: TableColumn): boolean => !this.#owners.has(column);
-    if (named.name === base && isFree(named)) return named;
     const isNumbered = ({ name }: TableColumn): boolean =>
       name !== base && name.replace(NUMBER_SUFFIX, '') === base;
     const numbered = sameName(named.name, base) ? this.#table.filter(isNumbered) : [];
-    return [...numbered, named].find(isFree);
+    return [named, ...numbered].find((column) => !this.#owners.has(column));
   }
 
   /** Returns the column with this name, or else the only one that differs in case, spaces and punctuation. */

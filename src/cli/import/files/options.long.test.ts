@@ -72,6 +72,15 @@ describe('--omit', () => {
     expect(await load(header, '', '--omit a')).toEqual(printed('1 rows', '3'));
   });
 
+  test.each(['_id,id\n1,7\n', '{"_id": 1, "id": 7}'])(
+    'is advised for the name that only resembles a column: %j',
+    async (file) => {
+      const table = 'CREATE TABLE t(id INTEGER);';
+      expect((await load(file, table)).error).toMatch(/because "_id" cannot|--omit _id\./);
+      expect(await load(file, table, '--omit _id')).toEqual(printed('1 rows', '7'));
+    },
+  );
+
   test('is refused without a header', async () => {
     const { error } = await load('York,x\n', TABLE, '--skip 0 --omit city');
     expect(error).toContain('--omit needs a header');
@@ -104,6 +113,23 @@ describe('--on-conflict', () => {
       expect((await load('n\n1\n', table, '--on-conflict skip')).error).toContain('has none on');
     const indexed = 'CREATE TABLE t(s TEXT); CREATE UNIQUE INDEX u ON t(lower(s));';
     expect(await load('s\na\nA\n', indexed, '--on-conflict skip')).toEqual(printed('1 rows', 'a'));
+  });
+
+  test('needs a whole key, also in JSON', async () => {
+    const pair = (shop: string) => `CREATE TABLE t(shop ${shop}, sku, UNIQUE (shop, sku));`;
+    const refused = [
+      ['{"n": 1}', TABLE, ''],
+      ['{"id": 1, "n": 1}', TABLE, '--omit id'],
+      ['sku\nx\n', pair('TEXT'), ''],
+    ];
+    for (const [file, table, omit] of refused)
+      expect((await load(file, table, `--on-conflict skip ${omit}`)).error).toContain(
+        'has none on',
+      );
+    const withDefault = await load('sku\nx\nx\n', pair("DEFAULT 'a'"), '--on-conflict skip');
+    expect(withDefault).toEqual(printed('1 rows', 'a|x'));
+    const someNew = await load('{"n": 4}\n{"id": 1, "n": 5}', TABLE, '--on-conflict update');
+    expect(someNew).toEqual(printed('2 rows', '1|a|5|old', '2|b|1|old', '3||4|new'));
   });
 
   test('without it, the count leaves out what the table ignores, but not the rows of a view', async () => {
@@ -142,6 +168,15 @@ describe('--date-format', () => {
     expect(await load(file, table, options)).toEqual(wanted);
   });
 
+  test('takes no day of digits for a count of seconds', async () => {
+    const table = 'CREATE TABLE t(day INTEGER);';
+    const options = '--date-format YYYYMMDD --store t.day=seconds --time-zone UTC';
+    for (const file of ['day\n20190628\n', '{"day": 20190628}', '{"day": "20190628"}'])
+      expect(await load(file, table, options)).toEqual(printed('1 rows', '1561680000'));
+    for (const file of ['day\n2019628\n', 'day\n20190628143000\n', '{"day": 2019628}'])
+      expect((await load(file, table, options)).error).toContain('in the format YYYYMMDD');
+  });
+
   test.each([
     ['28/6/2019', DAYS, 'M/D/YYYY', 'is not a day or time in the format M/D/YYYY'],
     ['2/30/2019', DAYS, 'M/D/YYYY', 'is not a day or time'],
@@ -154,6 +189,16 @@ describe('--date-format', () => {
   });
 });
 
+test.each([
+  ['total\n5\n', 'Total, total_2024', '5|'],
+  ['phone,phone_2\n1,2\n', 'Phone, phone_2', '1|2'],
+])(
+  'a name finds its column in any case, beside one with a number: %j',
+  async (file, columns, row) => {
+    expect(await load(file, `CREATE TABLE t(${columns});`)).toEqual(printed('1 rows', row));
+  },
+);
+
 test('rows above a sorted header are refused, and --skip says that they are a title', async () => {
   const table = 'CREATE TABLE t(name, mail, note);';
   const file = 'ada,a@example.com,\nname,mail,note\nzoe,z@example.com,x\n';
@@ -163,8 +208,8 @@ test('rows above a sorted header are refused, and --skip says that they are a ti
 
 test.each([
   ['town\tarea, km2\nYork\t272\n', 'York|272'],
-  ['town, county\nYork\n', 'York'],
+  ['town,area\nYork\n', 'York|'],
   ['town,area\nYork,272\n', 'York|272'],
-])('a .tsv file has tabs, unless all its rows have something else: %j', async (file, row) => {
+])('a .tsv file has tabs, unless it has none: %j', async (file, row) => {
   expect(await load(file, '', '', 'rows.tsv')).toEqual(printed('1 rows', row));
 });
