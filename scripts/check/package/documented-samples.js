@@ -212,8 +212,8 @@ const SURROUNDINGS = {
   },
   queues: {
     before: `${START}await db.execute('CREATE TABLE purchase (item TEXT)');
-      const sent = [];
-      const send = async (...mail) => sent.push(mail);`,
+      const sent: unknown[] = [];
+      const send = async (...mail: unknown[]) => sent.push(mail);`,
     after: `await worker.drain();
       await worker.close();
       if (sent.length !== 1) throw new Error('no mail');`,

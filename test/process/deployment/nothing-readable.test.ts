@@ -24,6 +24,8 @@ const NOT_FOLLOWED: Readonly<Record<string, string>> = {
     'It needs Docker or Kubernetes, and starts nodes with the flags that are used here.',
   'import.md': 'It needs PostgreSQL. test/interop/import/faults.test.ts checks its temporary copy.',
   'import-files.md': 'Its input is a readable file, whose rows reach the cluster as ordinary SQL.',
+  'slow-queries.md': 'It has only SQL, and statistics are counts in a table of the database.',
+  'sql-client.md': 'It needs Java, and its client sends ordinary queries with a token.',
 };
 
 const SCHEMA = `
