@@ -1,5 +1,6 @@
 import type { Database, Schema, SchemaEvent } from '../../../src/client/index.ts';
 import { type Random, SeededRandom } from '../../../src/common/base/index.ts';
+import { IS_AUTOMATIC_STATISTICS } from '../../../src/common/sql/index.ts';
 import { Engine, InternalSql } from '../../../src/core/engine/index.ts';
 import { PageStore, SlotArena } from '../../../src/core/pages/index.ts';
 import { defineMigrations, openSchema, sqlMigration } from '../../../src/migrations/index.ts';
@@ -24,7 +25,7 @@ const USER_TABLES = ['article', 'part', 'owner'];
 /** What the two databases must agree on. Rowids of the schema, and root pages, may differ. */
 const COMPARED = [
   `SELECT type, name, tbl_name, sql FROM sqlite_schema
-    WHERE tbl_name NOT GLOB '__quorate_schema_*' ORDER BY name`,
+    WHERE tbl_name NOT GLOB '__quorate_schema_*' AND NOT ${IS_AUTOMATIC_STATISTICS} ORDER BY name`,
   ...USER_TABLES.map((table) => `SELECT * FROM ${table} ORDER BY 1`),
   'PRAGMA integrity_check',
   'PRAGMA foreign_key_check',
