@@ -2,7 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { printedNotes } from '../../../../test/support/cli/printed-notes.ts';
 import {
   type Printed,
   type ShellWorld,
@@ -12,22 +13,14 @@ import { directoryForFile } from '../../../../test/support/temporary-directory.t
 
 const path = join(directoryForFile('import-notations'), 'rows.txt');
 let world: ShellWorld;
-let notes: string[] = [];
+const notes = printedNotes();
 let tables = 0;
 
 beforeAll(async () => {
   world = await startShellWorld();
 });
 
-beforeEach(() => {
-  notes = [];
-  vi.spyOn(console, 'error').mockImplementation((text) => void notes.push(String(text)));
-});
-
-afterAll(async () => {
-  vi.restoreAllMocks();
-  await world.close();
-});
+afterAll(() => world.close());
 
 /** Imports into a new table that has the rows `stored`, and shows the first of the others. */
 function load(

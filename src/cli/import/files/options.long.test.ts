@@ -1,7 +1,8 @@
 /* What --omit, --on-conflict and --date-format do, and which lines and separators a file is taken to have. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { printedNotes } from '../../../../test/support/cli/printed-notes.ts';
 import {
   type Printed,
   type ShellWorld,
@@ -11,21 +12,13 @@ import { directoryForFile } from '../../../../test/support/temporary-directory.t
 
 const directory = directoryForFile('import-options');
 let world: ShellWorld;
-let notes: string[] = [];
+const notes = printedNotes();
 
 beforeAll(async () => {
   world = await startShellWorld();
 });
 
-beforeEach(() => {
-  notes = [];
-  vi.spyOn(console, 'error').mockImplementation((text) => void notes.push(String(text)));
-});
-
-afterAll(async () => {
-  vi.restoreAllMocks();
-  await world.close();
-});
+afterAll(() => world.close());
 
 /** Runs `before`, imports into the table `t`, and shows the count and the rows. Nothing is committed. */
 function load(content: string, before: string, options = '', name = 'rows.txt'): Promise<Printed> {
